@@ -3,6 +3,7 @@ package fencepost
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"strings"
 	"time"
@@ -20,19 +21,25 @@ import (
 //
 // The error is a [NotGrantedError], an [Error], [ErrClosed] or the context's error.
 func (c *Client) Acquire(ctx context.Context, domain string, options Options) (*Lease, error) {
+	return c.acquireFor(ctx, domain, options, nil)
+}
+
+// acquireFor acquires the lease of a schedule's next run, or a plain lease if schedule is nil.
+func (c *Client) acquireFor(ctx context.Context, domain string, options Options, schedule *pb.ScheduleSpec) (*Lease, error) {
 	if err := options.validate(domain); err != nil {
 		return nil, err
 	}
 	options.Metadata = maps.Clone(options.Metadata)
-	return (&acquisition{Client: c, domain: domain, options: options}).acquire(ctx)
+	return (&acquisition{Client: c, domain: domain, options: options, schedule: schedule}).acquire(ctx)
 }
 
 // acquisition is one call of [Client.Acquire].
 type acquisition struct {
 	*Client
-	domain  string
-	options Options
-	started time.Time
+	domain   string
+	options  Options
+	schedule *pb.ScheduleSpec
+	started  time.Time
 	// seen is the revision that REQUEST_TOO_OLD gave for the next request id.
 	seen int64
 	// yieldsToQuota makes a full quota end the retries of a call.
@@ -150,6 +157,7 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 		Shared:       a.options.Shared,
 		CrashGraceMs: toMillis(a.options.CrashGrace),
 		LifelineID:   a.lifelineID,
+		Schedule:     a.schedule,
 	}
 	// live is true while the id may hold a lease or a queue position, or a delayed copy of the call may still get one.
 	live := false
@@ -244,6 +252,10 @@ func (a *acquisition) accept(ctx context.Context, request *pb.AcquireRequest, go
 	if request.Shared && grant.Share.Token == 0 {
 		return nil, false, unexpected(ignored, "shared mode", a.domain)
 	}
+	if request.Schedule != nil && grant.Run.Attempt == 0 {
+		// The error is retryable, so that the job starts when the upgrade has ended.
+		return nil, false, &Error{Code: codeNodeBehind, Message: fmt.Sprintf(ignored, "schedule", a.domain), Retryable: true}
+	}
 	sentAt, hasEnded, err := a.confirm(ctx, grant, got.sentAt)
 	if ctx.Err() != nil {
 		return nil, false, contextError(ctx)
@@ -257,6 +269,9 @@ func (a *acquisition) accept(ctx context.Context, request *pb.AcquireRequest, go
 		terms.CrashGrace = 0
 	}
 	lease, err := a.hold(*infoOf(*grant, got.body.Header), ownRefOf(grant), sentAt, terms)
+	if err == nil {
+		lease.run = grant.Run
+	}
 	return lease, false, err
 }
 

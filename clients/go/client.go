@@ -15,7 +15,10 @@ type Client struct {
 	transport *transport
 	renewer   *renewer
 	lifeline  *lifeline
-	// open ends when Close starts, and connected when Close stops waiting.
+	// scheduling ends when Close starts.
+	scheduling     context.Context
+	stopScheduling context.CancelFunc
+	// open ends when Close has waited for the scheduled jobs, and connected when Close stops waiting.
 	open, connected context.Context
 	refuseCalls     context.CancelCauseFunc
 	disconnect      context.CancelCauseFunc
@@ -26,6 +29,8 @@ type Client struct {
 	mu sync.Mutex
 	// pending counts the calls, the withdrawals, and the leases that have not settled.
 	pending sync.WaitGroup
+	// schedules counts the calls of Schedule. It follows the same rule.
+	schedules sync.WaitGroup
 }
 
 // NewClient returns a client. It opens no connection until the first call. For an invalid configuration it returns an
@@ -42,6 +47,7 @@ func newClient(s settings, now clock) *Client {
 	s.inBubble = inBubble()
 	t := newTransport(s, now)
 	c := &Client{transport: t, renewer: newRenewer(t)}
+	c.scheduling, c.stopScheduling = context.WithCancel(context.Background())
 	c.open, c.refuseCalls = context.WithCancelCause(context.Background())
 	c.connected, c.disconnect = context.WithCancelCause(context.Background())
 	t.onIdleStreamEnd = c.renewer.hasten
@@ -59,11 +65,14 @@ func newClient(s settings, now clock) *Client {
 	return c
 }
 
-// Close ends all calls with [ErrClosed], releases all leases, and waits up to 2 s for the releases and withdrawals.
+// Close first stops all schedules, and waits up to a minute for their running jobs.
+//
+// Close then ends all calls with [ErrClosed], releases all leases, and waits up to 2 s for the releases and withdrawals.
 // Before that, it cancels the work of WithLease, WithLeases, Elect and Group, and gives it 2 s to return. Work that
 // still runs causes a warning. The error is always nil, because a lease whose release fails expires by itself.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
+		c.endSchedules()
 		c.mu.Lock()
 		c.refuseCalls(ErrClosed)
 		c.mu.Unlock()

@@ -31,7 +31,7 @@ func (c *Client) Elect(
 // elect does not warn of a slow leader, because a group has its own stop timeout.
 func (c *Client) elect(ctx context.Context, domain string, options Options, lead func(context.Context, *Lease) error) error {
 	for {
-		lease, err := c.campaign(ctx, domain, options)
+		lease, err := c.campaign(ctx, domain, options, nil)
 		if err != nil {
 			return err
 		}
@@ -47,11 +47,11 @@ func (c *Client) elect(ctx context.Context, domain string, options Options, lead
 }
 
 // campaign waits for a lease until ctx ends, or until an error that no retry can overcome. The caller releases the
-// lease after its work, and reports a loss to OnRetry.
-func (c *Client) campaign(ctx context.Context, domain string, options Options) (*Lease, error) {
+// lease after its work, and reports a loss to OnRetry. The schedule is nil for an election.
+func (c *Client) campaign(ctx context.Context, domain string, options Options, schedule *pb.ScheduleSpec) (*Lease, error) {
 	options.Wait = Forever
 	for {
-		lease, err := c.Acquire(ctx, domain, options)
+		lease, err := c.acquireFor(ctx, domain, options, schedule)
 		if err == nil {
 			lease.beginWork()
 			lease.update(func() { lease.selfReporting = options.OnRetry != nil })

@@ -38,6 +38,7 @@ const (
 	codeRequestTooOld    = "REQUEST_TOO_OLD"
 	codePermissionDenied = "PERMISSION_DENIED"
 	codeUnauthenticated  = "UNAUTHENTICATED"
+	codeNodeBehind       = "NODE_BEHIND"
 	codeTimedOut         = "TIMED_OUT"
 )
 

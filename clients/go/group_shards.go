@@ -170,7 +170,7 @@ func (s *shards) acquire(ctx context.Context) (*Lease, int, error) {
 	terms := s.terms(s.Shards)
 	terms.ProgressTimeout = s.ProgressTimeout
 	for {
-		lease, err := s.client.campaign(ctx, s.shardsName(), terms)
+		lease, err := s.client.campaign(ctx, s.shardsName(), terms, nil)
 		// A campaign outlasts every rejection but slots_differ.
 		if errors.Is(err, ErrNotGranted) {
 			err = invalid("Group "+s.name, fmt.Sprintf(`Shards is %d, but the group was created with another number: use the `+

@@ -63,6 +63,9 @@ type Lease struct {
 	releaseErr error
 	// workFailed says whether the work's last run has failed. Work may still fail after the close of the client.
 	workFailed atomic.Bool
+	// run is set in the lease of a schedule, and runSucceeded once its job has returned nil while the lease was held.
+	run          pb.Run
+	runSucceeded atomic.Bool
 
 	mu sync.Mutex
 	// deadline is the safe deadline on the client's clock.
@@ -135,6 +138,16 @@ func (l *Lease) Err() error {
 func (l *Lease) Remaining() time.Duration {
 	left, _ := l.update(nil)
 	return left
+}
+
+// ReportFailure marks the work as failed, so that the history does not show it as a success. Call it before
+// [Lease.Release], which cannot see the work's error. WithLease, WithLeases, Elect, Group and Schedule report the error
+// that their function returns. The [Listener] gets err, and the cluster never does. A nil err has no effect.
+func (l *Lease) ReportFailure(err error) {
+	// A program's test may have built the lease itself.
+	if err != nil && l.client != nil {
+		l.setWorkErr(err)
+	}
 }
 
 // Release ends the lease, so that the next waiter gets the domain at once. Call it after the work has finished. It
@@ -259,6 +272,8 @@ func (l *Lease) sendRelease(isLost bool) (reply[pb.ReleaseResponse], error) {
 		request.Outcome = "WORK_OUTCOME_ABANDONED"
 	case l.workFailed.Load():
 		request.Outcome = "WORK_OUTCOME_FAILED"
+	case l.runSucceeded.Load():
+		request.Outcome = "WORK_OUTCOME_SUCCEEDED"
 	}
 	limits := callLimits{timeout: l.ttl, attempt: l.client.transport.attemptTimeout(l.ttl)}
 	return cleanUp[pb.ReleaseResponse](l.client, "Release", &request, limits)

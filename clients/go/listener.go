@@ -57,7 +57,8 @@ type ListenerFunc func(ctx context.Context, event Event)
 // OnEvent calls f.
 func (f ListenerFunc) OnEvent(ctx context.Context, event Event) { f(ctx, event) }
 
-// WorkListener is a [Listener] that adds values to the context of the work of WithLease, WithLeases, Elect and Group.
+// WorkListener is a [Listener] that adds values to the context of the work of WithLease, WithLeases, Elect, Group and
+// Schedule.
 type WorkListener interface {
 	Listener
 	// WorkContext returns a context that is derived from ctx.

@@ -116,7 +116,7 @@ func runAndRelease(ctx context.Context, leases []*Lease, work func(context.Conte
 	// The listener hears of an error once, but each domain has its own history.
 	defer func() {
 		for _, other := range leases[1:] {
-			other.workFailed.Store(leases[0].workFailed.Load())
+			other.workFailed.CompareAndSwap(false, leases[0].workFailed.Load())
 		}
 	}()
 	return nil, leases[0].runWork(bound, work)

@@ -39,6 +39,12 @@ type command struct {
 	CoolDownMs        int64 `json:"coolDownMs"`
 	CrashGraceMs      int64 `json:"crashGraceMs"`
 	ProgressTimeoutMs int64 `json:"progressTimeoutMs"`
+
+	Cron       string `json:"cron"`
+	TimeZone   string `json:"timeZone"`
+	EveryMs    int64  `json:"everyMs"`
+	LatestOnly bool   `json:"latestOnly"`
+	Fails      bool   `json:"fails"`
 }
 
 func (c command) options() fencepost.Options {
@@ -63,6 +69,8 @@ type adapter struct {
 	mu      sync.Mutex
 	cancels map[int64]context.CancelFunc
 	leases  map[int64][]*fencepost.Lease
+	// jobEnds tells the running job of each schedule whether to fail.
+	jobEnds map[int64]chan bool
 }
 
 func main() {
@@ -75,6 +83,7 @@ func main() {
 	defer client.Close()
 	a := &adapter{client: client, cancels: map[int64]context.CancelFunc{}, leases: map[int64][]*fencepost.Lease{}}
 	a.finish = make(chan struct{})
+	a.jobEnds = map[int64]chan bool{}
 	terminated, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(terminated, func() {
@@ -111,6 +120,12 @@ func (a *adapter) start(c command) {
 		go a.group(ctx, c)
 	case c.Op == "elect":
 		go a.elect(ctx, c)
+	case c.Op == "schedule":
+		a.jobEnds[c.ID] = make(chan bool, 1)
+		go a.schedule(ctx, c, a.jobEnds[c.ID])
+	case c.Op == "endJob" && a.jobEnds[c.Target] != nil:
+		a.jobEnds[c.Target] <- c.Fails
+		go a.write(message{"id": c.ID})
 	case c.Op == "slowWork":
 		go a.slowWork(ctx, c)
 	case c.Op == "failingWork":
@@ -227,6 +242,22 @@ func (a *adapter) group(ctx context.Context, c command) {
 func (a *adapter) elect(ctx context.Context, c command) {
 	err := a.client.Elect(ctx, c.Domain, c.options(), func(ctx context.Context, lease *fencepost.Lease) error {
 		return a.work(ctx, c, 0, lease)
+	})
+	a.respond(c, message{}, err)
+}
+
+func (a *adapter) schedule(ctx context.Context, c command, fails <-chan bool) {
+	options := fencepost.ScheduleOptions{Cron: c.Cron, TimeZone: c.TimeZone, LatestOnly: c.LatestOnly, TTL: c.options().TTL}
+	options.Every = time.Duration(c.EveryMs) * time.Millisecond
+	err := a.client.Schedule(ctx, c.Domain, options, func(_ context.Context, lease *fencepost.Lease, run fencepost.Run) error {
+		started := refOf(lease.Info())
+		started["event"], started["target"] = "started", c.ID
+		started["dueAtMs"], started["attempt"] = run.DueAt.UnixMilli(), run.Attempt
+		a.write(started)
+		if <-fails {
+			return errors.New("the job failed")
+		}
+		return nil
 	})
 	a.respond(c, message{}, err)
 }
