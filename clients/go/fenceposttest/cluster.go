@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
+	"time"
 
 	"fencepost.invalid/fencepost"
 )
@@ -68,7 +69,7 @@ func (c *Cluster) Stop() {
 
 // Reset ends every lease, minimum hold and cool-down, so that the next test can use the same domains. That includes the
 // leases of [Cluster.Supersede], and those of tests that run in parallel. A client that still waits gets its domain.
-// Tokens keep rising, semaphores keep their counts, and faults of nodes remain.
+// Tokens keep rising, semaphores keep their counts, and schedules and faults of nodes remain.
 func (c *Cluster) Reset(t testing.TB) {
 	t.Helper()
 	c.send(t, command{Op: "reset"})
@@ -150,6 +151,14 @@ func (c *Cluster) Supersede(t testing.TB, domain string) fencepost.LeaseInfo {
 func (c *Cluster) Release(t testing.TB, domain string) {
 	t.Helper()
 	c.send(t, command{Op: "release", Domain: domain})
+}
+
+// Trigger starts the oldest unfinished run of a schedule now, waits for that attempt, and returns the run's due time.
+// The test fails if the attempt does not succeed, if no replica appears within 20 s, or if the job still runs after 90 s.
+// The job must not call this cluster's methods, which run one at a time.
+func (c *Cluster) Trigger(t testing.TB, domain string) time.Time {
+	t.Helper()
+	return c.send(t, command{Op: "trigger", Domain: domain}).DueAt
 }
 
 func (c *Cluster) send(t testing.TB, request command) response {

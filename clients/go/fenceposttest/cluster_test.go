@@ -20,6 +20,24 @@ func failsWith(t *testing.T, err error, part string) {
 	}
 }
 
+func TestTriggerDoesARun(t *testing.T) {
+	if os.Getenv(commandVariable) == "" {
+		t.Skip("needs the command: npm test -- test/suites/clients/go")
+	}
+	cluster := Start(t, 1)
+	client := cluster.Client(t)
+	runs := make(chan fencepost.Run, 1)
+	options := fencepost.ScheduleOptions{Cron: "0 0 29 2 *", TimeZone: "UTC"}
+	go client.Schedule(t.Context(), "job", options, func(_ context.Context, _ *fencepost.Lease, run fencepost.Run) error {
+		runs <- run
+		return nil
+	})
+	dueAt := cluster.Trigger(t, "job")
+	if run := <-runs; !run.DueAt.Equal(dueAt) {
+		t.Fatalf("the job got %v, but Trigger returned %v", run.DueAt, dueAt)
+	}
+}
+
 func TestEveryFault(t *testing.T) {
 	if os.Getenv(commandVariable) == "" {
 		t.Skip("needs the command: npm test -- test/suites/clients/go")

@@ -32,6 +32,7 @@ type command struct {
 type response struct {
 	Error, Node       string
 	IDs, APIEndpoints []string
+	DueAt             time.Time
 	Lease             struct {
 		Domain, Issuer, Incarnation string
 		Token                       int64 `json:",string"`

@@ -9,6 +9,7 @@ import sys
 import pytest
 from support import LIMIT, SERVERS, until
 
+import fencepost
 from fencepost.testing import Cluster, ControlError
 
 KILLED_RUNNER = """
@@ -60,6 +61,15 @@ def test_a_session_shares_one_node(tmp_path):
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=LIMIT)
     assert done.returncode == 0, done.stdout + done.stderr
     assert "3 passed" in done.stdout
+
+
+def test_trigger_does_a_run(pool, monkeypatch):
+    monkeypatch.setenv("FENCEPOST_TEST_COMMAND", SERVERS["cli"][-1])
+    runs = []
+    with Cluster(nodes=1) as cluster, fencepost.Client(cluster.endpoints) as client:
+        pool.submit(client.schedule, "job", lambda _, run: runs.append(run), cron="0 0 29 2 *", time_zone="UTC")
+        due_at = cluster.trigger("job")
+        assert runs == [fencepost.Run(due_at, 1)]
 
 
 def test_other_pytest_runs_load_nothing_of_the_package():

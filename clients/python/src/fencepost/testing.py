@@ -15,6 +15,7 @@ import subprocess
 import threading
 from collections import deque
 from collections.abc import Iterator, Sequence
+from datetime import datetime
 from pathlib import Path
 from typing import IO, Any, cast
 
@@ -103,11 +104,20 @@ class Cluster:
         """Releases the lease of `supersede`."""
         self._call("release", domain=domain)
 
+    def trigger(self, domain: str) -> datetime:
+        """Starts the oldest unfinished run of a schedule now, waits for that attempt, and returns the run's due time.
+
+        It raises if the attempt does not succeed, if no replica appears within 20 s, or if the job still runs after
+        90 s. The job needs another thread, so call this method through `asyncio.to_thread` beside an asynchronous job.
+        The job must not call this cluster's methods, which run one at a time.
+        """
+        return datetime.fromisoformat(self._call("trigger", domain=domain)["dueAt"])
+
     def reset(self) -> None:
         """Ends every lease, minimum hold and cool-down, so that the next test can use the same domains.
 
         That includes the leases of `supersede`. A client that still waits gets its domain. Tokens keep rising,
-        semaphores keep their counts, and faults of nodes remain.
+        semaphores keep their counts, and schedules and faults of nodes remain.
         """
         self._call("reset")
 

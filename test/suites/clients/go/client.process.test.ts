@@ -13,6 +13,7 @@ import { DRIVER_TESTS, goMissing, goTest, MODULE, run, TELEMETRY } from './toolc
 const MANY_WAITERS = 'TestClusterQueuesManyWaitersThroughAProxy';
 const EVERY_FAULT = 'TestEveryFault';
 const SHARED_NODE = 'TestASharedNodeOutlivesItsTests';
+const TRIGGER = 'TestTriggerDoesARun';
 
 let home: string;
 let plain: ProcessNode;
@@ -54,7 +55,7 @@ describe('the Go client', () => {
     const passed = await goTest(
       MODULE,
       { FENCEPOST_TEST_NODES: JSON.stringify(nodes) },
-      `-skip=${MANY_WAITERS}|${EVERY_FAULT}|${SHARED_NODE}`,
+      `-skip=${MANY_WAITERS}|${EVERY_FAULT}|${SHARED_NODE}|${TRIGGER}`,
     );
     expect(passed).toContain('TestClusterChecksBearerTokensOverTLS');
   });
@@ -64,10 +65,10 @@ describe('the Go client', () => {
     expect(await goTest(MODULE, variables, `-run=${MANY_WAITERS}`)).toContain(MANY_WAITERS);
   });
 
-  it('injects every fault, and shares a node, with fenceposttest', { tags: ['full'] }, async () => {
+  it('injects every fault, shares a node, and triggers a run, with fenceposttest', { tags: ['full'] }, async () => {
     const variables = { FENCEPOST_TEST_COMMAND: await executableIn(home) };
     expect(await goTest(join(MODULE, 'fenceposttest'), variables)).toEqual(
-      expect.arrayContaining([EVERY_FAULT, SHARED_NODE]),
+      expect.arrayContaining([EVERY_FAULT, SHARED_NODE, TRIGGER]),
     );
   });
 
