@@ -7,11 +7,11 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Annotated
 
-from apscheduler.schedulers.asyncio import AsyncIOScheduler  # type: ignore[import-untyped]
 from fastapi import Depends, FastAPI, HTTPException, Path, Request
 from models import Account, Report, engine, new_session
 from pydantic import BaseModel, Field
 from sqlalchemy import func, select
+from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncSession
 
 import fencepost
@@ -19,21 +19,19 @@ import fencepost
 REPORT_SECONDS = int(os.environ.get("REPORT_SECONDS", "10"))
 
 
-async def report(client: fencepost.AsyncClient) -> None:
-    if lease := await client.try_acquire("jobs/report", min_hold=0.9 * REPORT_SECONDS):
-        async with lease, fencepost.fenced(new_session, lease) as session:
-            session.add(Report(total=await session.scalar(select(func.sum(Account.balance)))))
+async def report(lease: fencepost.AsyncLease, run: fencepost.Run) -> None:
+    total = select(func.sum(Account.balance)).scalar_subquery()
+    async with fencepost.fenced(new_session, lease) as session:
+        await session.execute(insert(Report).values(due_at=run.due_at, total=total).on_conflict_do_nothing())
 
 
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
-    async with fencepost.AsyncClient(call_timeout=2) as client:
+    # The client closes first. That waits for a running job, and ends the schedule's task.
+    async with asyncio.TaskGroup() as tasks, fencepost.AsyncClient(call_timeout=2) as client:
         app.state.fencepost = client
-        scheduler = AsyncIOScheduler()
-        scheduler.add_job(report, "interval", [client], seconds=REPORT_SECONDS)
-        scheduler.start()
+        tasks.create_task(client.schedule("jobs/report", report, every=REPORT_SECONDS, latest_only=True))
         yield
-        scheduler.shutdown()
     await engine.dispose()
 
 

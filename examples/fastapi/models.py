@@ -2,7 +2,7 @@
 
 from datetime import datetime
 
-from sqlalchemy import BigInteger, DateTime, func
+from sqlalchemy import BigInteger, DateTime
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
@@ -24,5 +24,5 @@ class Account(Base):
 class Report(Base):
     __tablename__ = "report"
 
-    at: Mapped[datetime] = mapped_column(DateTime(timezone=True), primary_key=True, server_default=func.now())
+    due_at: Mapped[datetime] = mapped_column(DateTime(timezone=True), primary_key=True)
     total: Mapped[int] = mapped_column(BigInteger)

@@ -1,6 +1,7 @@
 import pytest
 from fastapi.testclient import TestClient
 from main import app
+from models import Report, new_session
 
 import fencepost
 
@@ -36,6 +37,16 @@ def test_a_busy_account_gets_409(web):
 
 def test_an_unknown_account_gets_404(web):
     assert deposit(web, 10, account=99).status_code == 404
+
+
+def test_a_run_writes_its_report(web, fencepost_node):
+    async def find_report(due_at):
+        async with new_session() as session:
+            return await session.get(Report, due_at)
+
+    due_at = fencepost_node.trigger("jobs/report")
+    # The database's connections belong to the application's event loop.
+    assert web.portal.call(find_report, due_at) is not None
 
 
 def test_a_stopped_cluster_gets_503(web, fencepost_node):

@@ -46,7 +46,9 @@ func run() error {
 
 	var jobs sync.WaitGroup
 	jobs.Go(func() {
-		s.reportEvery(ctx, time.Duration(seconds)*time.Second)
+		if err := s.scheduleReports(ctx, time.Duration(seconds)*time.Second); err != nil {
+			log.Printf("the reports have stopped: %v", err)
+		}
 	})
 	defer jobs.Wait()
 

@@ -77,29 +77,15 @@ func review(balance, amount int64) int64 {
 	return balance + amount
 }
 
-// reportEvery returns when ctx has ended, and no report is running.
-func (s *service) reportEvery(ctx context.Context, period time.Duration) {
-	ticker := time.NewTicker(period)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			err := s.report(context.WithoutCancel(ctx), period)
-			if err != nil && !errors.Is(err, fencepost.ErrNotGranted) {
-				slog.Error("no report", "error", err)
-			}
-		}
-	}
+// scheduleReports returns when ctx has ended, and no report is running.
+func (s *service) scheduleReports(ctx context.Context, period time.Duration) error {
+	return s.client.Schedule(ctx, "jobs/report", fencepost.ScheduleOptions{Every: period, LatestOnly: true}, s.report)
 }
 
-func (s *service) report(ctx context.Context, period time.Duration) error {
-	options := fencepost.Options{MinHold: period * 9 / 10}
-	return s.client.WithLease(ctx, "jobs/report", options, func(ctx context.Context, lease *fencepost.Lease) error {
-		_, err := s.guard.Write(ctx, lease, sqlfence.Statement{SQL: "insert into report (total) select sum(balance) from account"})
-		return err
-	})
+func (s *service) report(ctx context.Context, lease *fencepost.Lease, run fencepost.Run) error {
+	const insert = "insert into report (due_at, total) select $1, sum(balance) from account on conflict do nothing"
+	_, err := s.guard.Write(ctx, lease, sqlfence.Statement{SQL: insert, Args: []any{run.DueAt}})
+	return err
 }
 
 // problem is an error that the caller may see.

@@ -34,9 +34,9 @@ func newReplica(t *testing.T) *service {
 	return newService(pool, node.Client(t))
 }
 
-func number(t *testing.T, s *service, query string) (result int64) {
+func number(t *testing.T, s *service, query string, arguments ...any) (result int64) {
 	t.Helper()
-	if err := s.pool.QueryRow(t.Context(), query).Scan(&result); err != nil {
+	if err := s.pool.QueryRow(t.Context(), query, arguments...).Scan(&result); err != nil {
 		t.Fatal(err)
 	}
 	return result
@@ -70,14 +70,11 @@ func TestAnUnknownAccountGets404(t *testing.T) {
 	expectDeposit(t, newReplica(t), "99", http.StatusNotFound, 0)
 }
 
-func TestOneReplicaReports(t *testing.T) {
-	first, second := newReplica(t), newReplica(t)
-	before := number(t, first, "select count(*) from report")
-	if err := first.report(t.Context(), time.Hour); err != nil {
-		t.Fatal(err)
-	}
-	err := second.report(t.Context(), time.Hour)
-	if added := number(t, first, "select count(*) from report") - before; added != 1 {
-		t.Fatalf("got %d reports, and the second replica got: %v", added, err)
+func TestARunWritesItsReport(t *testing.T) {
+	s := newReplica(t)
+	go s.scheduleReports(t.Context(), time.Hour)
+	dueAt := node.Trigger(t, "jobs/report")
+	if count := number(t, s, "select count(*) from report where due_at = $1", dueAt); count != 1 {
+		t.Fatalf("got %d reports for %v", count, dueAt)
 	}
 }

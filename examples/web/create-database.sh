@@ -11,7 +11,7 @@ create table account (
   balance bigint not null default 0,
   domain text generated always as ('account/' || id::text) stored
 );
-create table report (at timestamptz primary key default now(), total bigint not null);
+create table report (due_at timestamptz primary key, total bigint not null);
 insert into account (balance) values (0), (0), (0);
 SQL
 

@@ -9,7 +9,7 @@ export const account = pgTable('account', {
 });
 
 export const report = pgTable('report', {
-  at: timestamp({ withTimezone: true }).primaryKey().defaultNow(),
+  dueAt: timestamp('due_at', { withTimezone: true }).primaryKey(),
   total: bigint({ mode: 'number' }).notNull(),
 });
 

@@ -6,7 +6,7 @@ import { balanceOf, db, report } from './db';
 const server = await startTestServer();
 vi.stubEnv('FENCEPOST_ENDPOINTS', server.endpoints.join());
 const { client } = await import('./fencepost');
-const { writeReport } = await import('./report');
+const { scheduleReports } = await import('./report');
 const { POST } = await import('../app/accounts/[id]/deposits/route');
 
 afterAll(async () => {
@@ -36,8 +36,11 @@ it('responds with 404 for an unknown account', async () => {
   expect((await deposit('99', 10)).status).toBe(404);
 });
 
-it('writes one report for two runs', async () => {
-  const before = await db.$count(report);
-  await Promise.all([writeReport(), writeReport()]);
-  expect(await db.$count(report)).toBe(before + 1);
+it('writes the report of a run', async () => {
+  const stop = new AbortController();
+  const scheduled = scheduleReports(stop.signal);
+  const dueAt = await server.trigger('jobs/report');
+  expect(await db.select({ dueAt: report.dueAt }).from(report)).toContainEqual({ dueAt });
+  stop.abort();
+  await scheduled;
 });

@@ -104,6 +104,15 @@ export class Service {
     return Number(rows[0]?.[0]);
   }
 
+  /** Returns a connection of the test's own, for a transaction. */
+  async connect() {
+    const connection = await this.#pool.connect();
+    onTestFinished(() => {
+      connection.release(true);
+    });
+    return connection;
+  }
+
   balance(account: number): Promise<number> {
     return this.number(`select balance from account where id = ${account}`);
   }

@@ -17,6 +17,9 @@ const OUTAGE_LIMIT_MS = 10_000;
 const CROWD = 40;
 const HELD_CONNECTIONS = `select count(*) from pg_stat_activity
   where datname = current_database() and state = 'idle in transaction' and state_change < now() - interval '1.5 s'`;
+const BLOCKED_STATEMENTS = `select count(*) from pg_stat_activity
+  where datname = current_database() and wait_event_type = 'Lock'`;
+const MONTH_S = 30 * 86_400;
 
 let server: PostgresServer;
 
@@ -119,30 +122,41 @@ describe.each(WEB_EXAMPLES)('$name', (example) => {
     await other.until('a deposit', async () => (await other.deposit(1, 1)) === 200);
   });
 
-  it('runs its job once per period, on replicas that start at different times', async () => {
-    const [PERIOD_S, RUNS] = [3, 5];
+  it('runs its job at the due times, on whichever replica is left', async () => {
     const service = await Service.open(example, server, 1);
-    const start = () => service.startReplica({ REPORT_SECONDS: String(PERIOD_S) });
+    const start = () => service.startReplica({ REPORT_SECONDS: '2' });
     const count = () => service.number('select count(*) from report');
-    const startedAt = await service.number('select extract(epoch from now())');
-    const replicas = [];
-    for (let at = 0; at < 3; at++) {
-      const replica = await start();
-      replicas.push(replica);
+    const replicas = [await start(), await start()] as const;
+    for (const replica of replicas) {
       // Next.js evaluates the client's module again for a page, and for a route.
       if (example.name === 'nextjs') expect(await (await replica.get('/')).text()).toContain('Account 1');
-      expect(await replica.deposit(1, 700)).toBe(200);
+      expect(await replica.deposit(1, 1)).toBe(200);
     }
-    const before = await count();
-    await until('the reports', async () => (await count()) >= before + RUNS);
+    await until('the reports', async () => (await count()) >= 2);
 
-    // A slow machine can only make this bound higher.
-    const spanS = await service.number(`select extract(epoch from max(at)) - ${startedAt} from report`);
-    expect(await count()).toBeLessThanOrEqual(1 + spanS / (0.89 * PERIOD_S));
-
-    await Promise.all(replicas.slice(0, 2).map((replica) => replica.kill()));
+    await replicas[0].kill();
     const withOneReplica = await count();
     await until('reports of the last replica', async () => (await count()) >= withOneReplica + 2);
+    expect(await service.number('select count(*) from report where extract(epoch from due_at) % 2 <> 0')).toBe(0);
+  });
+
+  it('finishes a running job before it stops, and does not mind a report that an earlier attempt wrote', async () => {
+    const service = await Service.open(example, server, 1);
+    const replica = await service.startReplica({ REPORT_SECONDS: String(MONTH_S) });
+    const other = await service.connect();
+    // The job's insert waits for the commit of this row, which has the key of the next run.
+    await other.query(`begin; set local fencing.maintenance = on;
+      insert into report values (to_timestamp(ceil(extract(epoch from now()) / ${MONTH_S}) * ${MONTH_S}), -1)`);
+    const run = service.cluster.trigger('jobs/report');
+    run.catch(() => undefined);
+    await replica.until('the job', async () => (await service.number(BLOCKED_STATEMENTS)) > 0);
+    replica.signal('SIGTERM');
+    // A replica that does not wait needs time to exit.
+    await sleep(1_000);
+    await other.query('commit');
+    await run;
+    expect([0, 143, 'SIGTERM']).toContain(await replica.untilExit());
+    expect(await service.number('select sum(total) from report')).toBe(-1);
   });
 
   it('finishes a deposit and releases its lease before it stops', async () => {
