@@ -68,3 +68,8 @@ export function cursorOf(pageToken: string): HistoryCursor | undefined {
   const valid = Number.isSafeInteger(revision) && (after === '' || leasedDomainProblem(after) === undefined);
   return valid ? { revision, after } : undefined;
 }
+
+/** Whether a tenure that ended for `reason` was a grant that no client received, so that no work ran under it. */
+export function wasNeverReceived(reason: string): boolean {
+  return reason === 'withdrawn' || reason === 'left_queue';
+}

@@ -65,3 +65,23 @@ export function missedWorkText(check: LimitCheckView, duration: (ms: number) => 
 export function isOfSchedule({ limit }: LimitCheckView): boolean {
   return limit === 'late' || limit === 'failing' || limit === 'suspended';
 }
+
+/** The facts about a schedule that decide whether it needs an operator. */
+interface ScheduleFacts {
+  readonly isSuspended: boolean;
+  /** The current or next attempt at the oldest unfinished run, from 1. */
+  readonly attempt: number;
+  readonly late: boolean;
+  readonly replicas: number;
+}
+
+/** Why a schedule needs an operator. */
+type ScheduleTrouble = 'suspended' | 'failing' | 'late' | 'no replica';
+
+/** Returns the most serious trouble of a schedule, or undefined if it has none. */
+export function scheduleTrouble({ isSuspended, attempt, late, replicas }: ScheduleFacts): ScheduleTrouble | undefined {
+  if (isSuspended) return 'suspended';
+  if (attempt > 1) return 'failing';
+  if (late) return 'late';
+  return replicas === 0 ? 'no replica' : undefined;
+}

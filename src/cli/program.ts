@@ -31,6 +31,11 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
     { name: 'run', about: 'run a command while holding a lease', load: () => import('./run/run.js') },
     { name: 'lock', about: 'wait for a lease, then hold it or run a command', load: () => import('./run/lock.js') },
     { name: 'elect', about: 'elect a leader among your processes, or show it', load: () => import('./run/elect.js') },
+    {
+      name: 'schedule',
+      about: 'run a program on a schedule; show, start or skip runs',
+      load: () => import('./schedules/schedule.js'),
+    },
     { name: 'acquire', about: 'acquire a lease and its fencing token', load: () => import('./leases/acquire.js') },
     { name: 'renew', about: 'renew a lease', load: () => import('./leases/renew.js') },
     { name: 'release', about: 'release a lease that you hold', load: () => import('./leases/release.js') },

@@ -58,6 +58,7 @@ export function inspectedView(file: string, backup: InspectedBackup): View {
       ['waiters', String(counts.waiters)],
       ['cool-downs', String(counts.coolDowns)],
       ['semaphores', String(counts.semaphores)],
+      ['schedules', String(counts.schedules)],
       ['finished requests', String(counts.finishedRequests)],
       ['state digest', digest],
       ['grant freeze', `${state.freezeMs} ms after a restore`],

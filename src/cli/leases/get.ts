@@ -5,6 +5,8 @@ import { CLUSTER_OPTIONS, LOCAL_OPTION, readFreshness, runOnCluster } from '../c
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
 import type { Cell } from '../output/table.js';
+import { readScheduleForHint } from '../schedules/read.js';
+import { scheduleJson } from '../schedules/views.js';
 import { EARLIER_HOLDERS, grantFreezeLeftMs } from './grant-freeze.js';
 import { slotCount, takenSlots } from './slots.js';
 import { domainJson, leaseJson, leaseRows, waiterJson } from './views.js';
@@ -15,6 +17,9 @@ export const spec: CommandSpec = {
   options: [LOCAL_OPTION, ...CLUSTER_OPTIONS],
   notes: `For a semaphore, which allows several holders, the command shows each slot that is held or in a cool-down. --json
 then lists those slots in "slots", and "lease" is null.
+
+A domain with a schedule is not free between its runs. The command then points to fencepost schedule show, and --json
+adds "schedule". With --local, the command does not look for a schedule.
 
 During the grant freeze that follows a restore, an earlier holder may still be working, so "held" is "unknown". --json
 then gives the remaining time of the freeze in "grantFreezeLeftMs".`,
@@ -29,6 +34,8 @@ then gives the remaining time of the freeze in "grantFreezeLeftMs".`,
       const slots = lease === undefined ? await takenSlots(cluster, domain, freshness) : [];
       const isHeld = lease !== undefined || slots.some((slot) => slot.lease !== undefined);
       const freezeLeftMs = isHeld ? undefined : await grantFreezeLeftMs(cluster, io);
+      // Only the leader describes a schedule, and a local read must work without it.
+      const schedule = isHeld || freshness === 'local' ? undefined : await readScheduleForHint(cluster, domain);
       print(
         io,
         input.has('json'),
@@ -40,6 +47,7 @@ then gives the remaining time of the freeze in "grantFreezeLeftMs".`,
           waiters: waiters.map(waiterJson),
           coolDownLeftMs,
           ...(slots.length > 0 && { slots: slots.map(domainJson) }),
+          ...(schedule !== undefined && { schedule: scheduleJson(schedule) }),
           ...(freezeLeftMs !== undefined && { grantFreezeLeftMs: freezeLeftMs }),
         },
         [
@@ -53,6 +61,7 @@ then gives the remaining time of the freeze in "grantFreezeLeftMs".`,
                 ...leaseRows(lease),
                 ['time left', leftMs === 0 ? 'known to the leader only' : `${Math.round(leftMs)} ms without a renewal`],
               ] as const)),
+          ...(schedule === undefined ? [] : ([['scheduled', scheduledText(domain)]] as const)),
           ...(coolDownLeftMs === 0 ? [] : ([['closed for', `${coolDownLeftMs} ms more`]] as const)),
           ['waiting', String(queueLength)],
           ...waiters.map(({ holder, queuedAtUnixMs }, at): [string, string] => [
@@ -66,6 +75,10 @@ then gives the remaining time of the freeze in "grantFreezeLeftMs".`,
     });
   },
 };
+
+function scheduledText(domain: string): string {
+  return `yes, so it is granted only for a run; see fencepost schedule show ${domain}`;
+}
 
 function freezeRows(leftMs: number): (readonly [string, Cell])[] {
   return [

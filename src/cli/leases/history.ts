@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { prefixProblem } from '../../base/domain.js';
-import type { GetHistoryCall, HistoryGap, TenureView } from '../../base/history.js';
+import { type GetHistoryCall, type HistoryGap, type TenureView, wasNeverReceived } from '../../base/history.js';
 import { MAX_PAGE_SIZE } from '../../base/limits.js';
 import { FencepostError } from '../../client/errors.js';
 import type { CommandSpec } from '../arguments/command.js';
@@ -14,6 +14,7 @@ import { roughDuration } from '../../base/rough-duration.js';
 import { printLines } from '../output/print.js';
 import { printableJson } from '../output/printable.js';
 import { type Cell, type Column, tableLines, toned } from '../output/table.js';
+import { readScheduleForHint } from '../schedules/read.js';
 
 const DEFAULT_LIMIT = 100;
 const MAX_LIMIT = 100_000;
@@ -90,7 +91,10 @@ unreachable or returned an error.`,
       if (input.has('json')) io.out(printableJson(asJson(found)));
       else {
         await printLines(io, asLines(query, found, io.colour));
-        if (found.tenures.length === 0) await suggestPrefix(cluster, query, io);
+        if (found.tenures.length === 0) {
+          await suggestSchedule(cluster, query, io);
+          await suggestPrefix(cluster, query, io);
+        }
       }
       return EXIT.ok;
     });
@@ -107,6 +111,13 @@ async function readQuery(input: Input): Promise<Query> {
   const [at, since] = [await readTime(input, 'at'), await readTime(input, 'since')];
   const token = input.revision('token') ?? 0;
   return { type: 'getHistory', domain, prefix, token, sinceUnixMs: (at ?? since)?.from ?? 0, untilUnixMs: at?.to ?? 0 };
+}
+
+/** A run that never started has no tenure, and only its schedule knows why. */
+async function suggestSchedule(cluster: Cluster, { domain }: Query, io: Io): Promise<void> {
+  const schedule = domain === '' ? undefined : await readScheduleForHint(cluster, domain);
+  if (schedule !== undefined)
+    io.out(`${domain} has a schedule. To see whether its job has run, use fencepost schedule show ${domain}`);
 }
 
 /** Points to the domains below a name that has no tenure itself. */
@@ -195,7 +206,9 @@ function asRow(tenure: TenureView): readonly Cell[] {
   const live = tenure.endedRevision === 0;
   const ending = reason.replace('force_', 'force-').replace('_', ' ');
   const byWhom = by === '' ? '' : ` by ${by}`;
-  const text = note === '' ? ending + byWhom : `${ending}${byWhom}: ${note}`;
+  const isUnused = wasNeverReceived(reason);
+  const detail = isUnused ? 'no client received this grant' : note;
+  const text = detail === '' ? ending + byWhom : `${ending}${byWhom}: ${detail}`;
   const heldMs = (live ? Date.now() : endedAtUnixMs) - grantedAtUnixMs;
   const lost = reason === 'expired' || reason === 'force_released';
   const failed = reason === 'released' && note !== '';
@@ -206,7 +219,7 @@ function asRow(tenure: TenureView): readonly Cell[] {
     principal,
     formatTime(grantedAtUnixMs),
     live ? '' : formatTime(endedAtUnixMs),
-    roughDuration(Math.max(0, heldMs)),
+    isUnused ? 'never' : roughDuration(Math.max(0, heldMs)),
     live ? { text: 'still held', tone: 'good' } : { text, tone: lost || failed ? 'bad' : 'plain' },
   ];
 }

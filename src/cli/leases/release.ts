@@ -14,7 +14,7 @@ export const spec: CommandSpec = {
     {
       flag: 'outcome',
       value: 'NAME',
-      about: `record in the lease history what went wrong with the work: ${WORK_OUTCOMES.join(', ')}`,
+      about: `record in the lease history how the work ended: ${WORK_OUTCOMES.join(', ')}`,
     },
     ...CLUSTER_OPTIONS,
   ],

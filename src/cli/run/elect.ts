@@ -2,7 +2,7 @@
 import type { LeaseView } from '../../base/api.js';
 import type { Domain } from '../../base/ids.js';
 import { DEFAULT_TTL_MS } from '../../base/limits.js';
-import { CompactedError, type FencepostError, NotGrantedError } from '../../client/errors.js';
+import { CompactedError } from '../../client/errors.js';
 import type { Lease } from '../../client/lease/lease.js';
 import type { CommandSpec, OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
@@ -14,6 +14,7 @@ import { leaseJson, leaseRows, viewOf } from '../leases/views.js';
 import { print } from '../output/print.js';
 import { printable, printableJson } from '../output/printable.js';
 import { HOLD_OPTIONS, type Job, JOB_OPTIONS, readHoldArgs, readOptionalJob, RUN_EXIT } from './job.js';
+import { retryReporter } from './retries.js';
 import { type Ending, Session } from './session.js';
 
 /** The metadata key that holds a candidate's proposal. */
@@ -129,7 +130,7 @@ function leadOnce(session: Session, args: AcquireArgs, lead: (lease: Lease) => P
     session.client
       .elect(
         domain,
-        { ttlMs, coolDownMs, crashGraceMs, metadata, signal, onRetry: retryReporter(session) },
+        { ttlMs, coolDownMs, crashGraceMs, metadata, signal, onRetry: retryReporter(session.say, 'campaigning') },
         async (lease) => {
           elected.abort();
           const ending = await lead(lease);
@@ -146,16 +147,6 @@ function leadOnce(session: Session, args: AcquireArgs, lead: (lease: Lease) => P
   }).finally(() => {
     elected.abort();
   });
-}
-
-/** Returns a function that prints why a campaign makes no progress, once for each cause in a row. */
-function retryReporter({ say }: Session): (error: FencepostError) => void {
-  let last = '';
-  return (error) => {
-    const cause = error instanceof NotGrantedError ? error.reason : error.code;
-    if (cause !== last) say(`Still campaigning after ${error.code}: ${error.message}`);
-    last = cause;
-  };
 }
 
 /**

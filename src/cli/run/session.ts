@@ -1,4 +1,4 @@
-/** The client, the signals and the watchdog of a process that holds leases: `run`, `lock` or `elect`. */
+/** The client, the signals and the watchdog of a process that holds leases: `run`, `lock`, `elect` or `schedule run`. */
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
@@ -16,9 +16,10 @@ import { NOT_GRANTED } from '../leases/views.js';
 import { printFailure } from '../output/failure.js';
 import { printable } from '../output/printable.js';
 import { inheritedDescriptors } from '../supervise/descriptors.js';
+import { findProgramError } from '../supervise/find-program.js';
 import { Signals } from '../supervise/signals.js';
 import { type Outcome, supervise } from '../supervise/supervise.js';
-import { readTerminal } from '../supervise/terminal.js';
+import { readTerminal, type Terminal } from '../supervise/terminal.js';
 import { Watchdog } from '../../watchdog/watchdog.js';
 import { FencedDatabase } from './fence.js';
 import { type Job, RUN_EXIT } from './job.js';
@@ -32,6 +33,8 @@ export interface SessionOptions {
   readonly connection: ConnectionSettings;
   readonly holder: string;
   readonly json: boolean;
+  /** Whether the process is a replica of a schedule. Its command then finishes after the first SIGINT or SIGTERM. */
+  readonly isScheduled?: boolean;
 }
 
 /** How the work under one lease ended. */
@@ -42,17 +45,31 @@ export interface Ending {
   readonly lost: boolean;
 }
 
+/** Runs a job once under `lease`. The command also gets `variables` in its environment. */
+export type PreparedJob = (lease: Lease, variables?: Readonly<Record<string, string>>) => Promise<Ending>;
+
+/** What one start of a command needs. */
+interface Start {
+  readonly job: Job;
+  readonly watchdog: Watchdog;
+  readonly args: AcquireArgs;
+  readonly variables: Readonly<Record<string, string>>;
+}
+
 /** One process's use of a cluster. It holds one lease at a time. */
 export class Session {
   readonly client: Client;
   // This field comes first, because a connection or a child process would add descriptors.
   readonly #descriptors = inheritedDescriptors();
-  readonly #terminal = readTerminal();
+  readonly #terminal: Terminal;
   readonly #interrupted = new AbortController();
+  /** Stops the command of a schedule. */
+  readonly #cancel = new AbortController();
   readonly #options: SessionOptions;
   readonly #io: Io;
   readonly #signals: Signals;
   #watchdog: Watchdog | undefined;
+  #hasPrepared = false;
   /** Whether the check of the tables has failed after any command under `--fence`. */
   #hasFailedReview = Promise.resolve(false);
 
@@ -81,6 +98,9 @@ export class Session {
   private constructor(options: SessionOptions, io: Io) {
     this.#options = options;
     this.#io = io;
+    const terminal = readTerminal();
+    // In a shared group, Ctrl-C would reach a command that may finish.
+    this.#terminal = options.isScheduled === true ? { ...terminal, sharesGroup: false } : terminal;
     this.client = connectClient(options.connection, options.holder, (text) => {
       io.err(text);
     });
@@ -88,7 +108,7 @@ export class Session {
     this.onSignal();
   }
 
-  /** Aborts at the first signal that arrives while no command runs. */
+  /** Aborts at the first signal that is not forwarded to a command. */
   get interrupted(): AbortSignal {
     return this.#interrupted.signal;
   }
@@ -101,6 +121,11 @@ export class Session {
   /** Whether this process was interrupted, or got a signal that asks it to stop while a command ran. */
   get askedToStop(): boolean {
     return this.interrupted.aborted || this.#signals.askedToStop;
+  }
+
+  /** Whether a second signal has stopped the command of a schedule. */
+  get hasStoppedCommand(): boolean {
+    return this.#cancel.signal.aborted;
   }
 
   /** Prints a line on standard error. */
@@ -131,7 +156,16 @@ export class Session {
    * Prepares one run of `job`, before the lease is requested. Returns the function that runs it under that lease, or an
    * exit code if the job cannot run. Each run has its own watchdog, because a watchdog keeps its last orders.
    */
-  async prepare(job: Job, args: AcquireArgs): Promise<((lease: Lease) => Promise<Ending>) | number> {
+  async prepare(job: Job, args: AcquireArgs): Promise<PreparedJob | number> {
+    const { isScheduled = false } = this.#options;
+    // A replica outlasts a later problem, which fails only the attempt and so shows as the schedule's last error.
+    const skipsChecks = isScheduled && this.#hasPrepared;
+    this.#hasPrepared = true;
+    // A grant that is wasted on a missing program would use up a minimum hold, or create a schedule.
+    if (!skipsChecks && (isScheduled || (args.minHoldMs ?? 0) > 0)) {
+      const error = findProgramError(job.command[0] ?? '', this.#io.environment['PATH']);
+      if (error !== undefined) return this.#exitCodeOf({ type: 'notStarted', error }, job);
+    }
     const watchdog = new Watchdog(this.#options.name);
     this.#watchdog = watchdog;
     const problem = await watchdog.started;
@@ -140,20 +174,20 @@ export class Session {
       this.say(`The watchdog process did not start (${problem}), so the command was not run.`);
       return RUN_EXIT.failed;
     }
-    const run = (lease: Lease): Promise<Ending> => this.#run(lease, job, watchdog, args);
+    const run: PreparedJob = (lease, variables = {}) => this.#run(lease, { job, watchdog, args, variables });
     if (job.fence === undefined) return run;
 
     const database = new FencedDatabase(job.fence, this.#options.connection.timeoutMs, this.#io);
     try {
       // The domain of a slot is known only once it is granted.
-      await database.check(args.slots === 1 ? args.domain : undefined, this.interrupted);
+      if (!skipsChecks) await database.check(args.slots === 1 ? args.domain : undefined, this.interrupted);
     } catch (error) {
       return this.#reportDatabase(error);
     }
-    return async (lease) => {
+    return async (lease, variables) => {
       const failure = await this.#raiseFence(database, lease);
       if (failure === undefined) {
-        const ending = await run(lease);
+        const ending = await run(lease, variables);
         this.#review(database, lease);
         return ending;
       }
@@ -211,13 +245,13 @@ export class Session {
     return { code: RUN_EXIT.lost, lost: true };
   }
 
-  async #run(lease: Lease, job: Job, watchdog: Watchdog, args: AcquireArgs): Promise<Ending> {
+  async #run(lease: Lease, { job, watchdog, args, variables }: Start): Promise<Ending> {
     const { coolDownMs, crashGraceMs = 0 } = args;
     const { domain, token } = releaseRefOf(lease);
     const words = ['release', '--outcome', 'abandoned', ...this.#options.connection.flags, '--', domain, String(token)];
     const outcome = await supervise(lease, {
       ...job,
-      environment: environmentOf(lease, job, this.#io),
+      environment: { ...environmentOf(lease, job, this.#io), ...variables },
       descriptors: this.#descriptors,
       sharesGroup: this.#terminal.sharesGroup,
       watchdog,
@@ -225,8 +259,13 @@ export class Session {
       // Only an expiry starts a cool-down.
       release: coolDownMs === 0 ? { words, cwd: this.#io.folder } : undefined,
       say: this.say,
+      cancel: this.#cancel.signal,
       forward: (send) => {
-        this.#signals.forward(send);
+        this.#signals.forward((signal) => {
+          const endsReplica = this.#options.isScheduled === true && (signal === 'SIGINT' || signal === 'SIGTERM');
+          if (endsReplica) this.#endReplica();
+          else send(signal);
+        });
       },
     });
     watchdog.close();
@@ -239,16 +278,28 @@ export class Session {
     return { code, lost };
   }
 
+  /** The first call lets the running command finish, and the second stops it. */
+  #endReplica(): void {
+    if (this.interrupted.aborted) this.#cancel.abort();
+    else {
+      this.#interrupted.abort();
+      this.say('Waiting for the program to finish. A second signal stops it, and the run is then repeated.');
+    }
+  }
+
   #exitCodeOf(outcome: Outcome, { command }: Job): number {
     switch (outcome.type) {
       case 'exited':
         return outcome.code;
       case 'signalled':
-        this.#signals.raiseAtExit(outcome.signal);
+        // A replica does not end with its command.
+        if (this.#options.isScheduled !== true) this.#signals.raiseAtExit(outcome.signal);
         return RUN_EXIT.signalled + constants.signals[outcome.signal];
       case 'lost':
       case 'timedOut':
         return RUN_EXIT.lost;
+      case 'cancelled':
+        return this.interruptedCode;
       case 'notStarted': {
         const missing = outcome.error.code === 'ENOENT';
         this.say(`${command[0] ?? ''} ${missing ? 'was not found' : `cannot be executed: ${outcome.error.message}`}`);
@@ -276,16 +327,18 @@ export class Session {
   }
 }
 
-function workEndOf(outcome: Outcome, exitCode: number): WorkEnd {
+/** Returns undefined for a success. */
+function workEndOf(outcome: Outcome, exitCode: number): WorkEnd | undefined {
   switch (outcome.type) {
     case 'exited':
     case 'notStarted':
-      return exitCode === 0 ? {} : { outcome: 'failed', exitCode };
+      return exitCode === 0 ? undefined : { outcome: 'failed', exitCode };
     case 'signalled':
       return { outcome: 'failed', signal: outcome.signal };
     case 'timedOut':
       return { outcome: 'time_limit' };
     case 'lost':
+    case 'cancelled':
       return { outcome: 'abandoned' };
   }
 }

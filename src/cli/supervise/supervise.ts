@@ -22,6 +22,8 @@ export interface SuperviseOptions extends LaunchOptions {
   readonly killAfterMs: number;
   /** The command is stopped in the same way after this many milliseconds. */
   readonly timeLimitMs?: number | undefined;
+  /** The command is stopped in the same way when this signal aborts. */
+  readonly cancel?: AbortSignal;
   /** The lease ends this many milliseconds after the death of this process. 0 means that only its TTL applies. */
   readonly crashGraceMs?: number;
   /** What the watchdog runs after it has stopped the command. */
@@ -37,7 +39,8 @@ export type Outcome =
   | CommandEnd
   /** The lease was lost, or was about to be, before the command and its descendants had exited. */
   | { readonly type: 'lost' }
-  | { readonly type: 'timedOut' };
+  | { readonly type: 'timedOut' }
+  | { readonly type: 'cancelled' };
 
 /** The longest interval between two checks of the lease's deadline, in milliseconds. */
 const MAX_CHECK_INTERVAL_MS = 1_000;
@@ -66,7 +69,7 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options
   forward((signal) => {
     descendants.signal(signal);
   });
-  let stopped: 'lost' | 'timedOut' | undefined;
+  let stopped: 'lost' | 'timedOut' | 'cancelled' | undefined;
   const isStopped = (): boolean => stopped !== undefined;
   let checkTimer: NodeJS.Timeout | undefined;
   let kill: NodeJS.Timeout | undefined;
@@ -97,6 +100,10 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options
   const timeOut = (): void => {
     if (!isStopped()) stop(`The time limit of ${String(timeLimitMs)} ms has passed.`, 'timedOut');
   };
+  const cancel = (): void => {
+    if (!isStopped()) stop('A second signal has arrived.', 'cancelled');
+  };
+  options.cancel?.addEventListener('abort', cancel);
   const limit = timeLimitMs === undefined ? undefined : setTimeout(timeOut, timeLimitMs);
   // If this process crashes, the lease is no longer renewed, so the command must not survive it.
   process.once('exit', killNow);
@@ -123,6 +130,7 @@ export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options
     clearTimeout(kill);
     clearTimeout(limit);
     lease.signal.removeEventListener('abort', lost);
+    options.cancel?.removeEventListener('abort', cancel);
     process.off('exit', killNow);
   }
 }

@@ -45,6 +45,11 @@ it('shows the holder of a minute once, without gaps that cannot matter', async (
   expect(out.split('\n').slice(2).join('\n')).toMatch(/^job +7 +w1 +token:app .* 1m31s +force-released by ann: hung$/);
 });
 
+it.each(['withdrawn', 'left_queue'])('does not show a grant that ended as %s as held', async (reason) => {
+  const { out } = await run('history job', pages({ tenures: [{ ...ENDED, reason, by: '', note: '' }] }));
+  expect(out).toMatch(/ never +[a-z ]+: no client received this grant$/);
+});
+
 it('tells a gap from nobody', async () => {
   expect((await run('history job', pages({}))).out).toBe('No tenure matches.');
   expect((await run('history job', pages({ gaps: GAPS }, { gaps: GAPS }))).out).toMatch(/^Unknown.*\nGap: .*pruned.*$/);

@@ -139,6 +139,12 @@ describe('fencepost run exits with', () => {
     await take();
   });
 
+  it('126 or 127 before the acquire if the lease has a minimum hold', async () => {
+    expect(await start('--min-hold 1h', 'no-such-command').exited).toBe(127);
+    expect(await start('--min-hold 1h', '/').exited).toBe(126);
+    await take();
+  });
+
   it('2 when the cluster rejects the request as invalid', async () => {
     const run = sh('--ttl-ms 500', 'exit 0');
     expect(await run.exited).toBe(2);

@@ -1,0 +1,37 @@
+/** Reads schedules from the cluster. */
+import { SCHEDULE_VERSION } from '../../base/cluster-version.js';
+import type { ScheduleView } from '../../base/schedules.js';
+import { FencepostError } from '../../client/errors.js';
+import type { Cluster } from '../connection/cluster.js';
+
+/** Returns all schedules under `prefix`, in the order of their domains. */
+export async function readSchedules(cluster: Cluster, prefix: string): Promise<ScheduleView[]> {
+  const all: ScheduleView[] = [];
+  let after = '';
+  do {
+    const { answer } = await cluster.call({ type: 'listSchedules', prefix, after });
+    all.push(...answer.schedules);
+    after = answer.next;
+  } while (after !== '');
+  return all;
+}
+
+/** Returns the schedule of `domain`, or undefined if it has none. */
+export async function readSchedule(cluster: Cluster, domain: string): Promise<ScheduleView | undefined> {
+  // A name sorts before all longer names that start with it, so the first page is enough.
+  const { answer } = await cluster.call({ type: 'listSchedules', prefix: domain, after: '' });
+  return answer.schedules.find((schedule) => schedule.domain === domain);
+}
+
+/** Works like {@link readSchedule}, for a command whose result is complete without it. A failure gives undefined. */
+export async function readScheduleForHint(cluster: Cluster, domain: string): Promise<ScheduleView | undefined> {
+  try {
+    // A cluster without schedules rejects the read as retryable, which would delay the command until its timeout.
+    const { answer: status } = await cluster.call({ type: 'getStatus' });
+    const hasSchedules = (status.clusterVersion?.current ?? 0) >= SCHEDULE_VERSION;
+    return hasSchedules ? await readSchedule(cluster, domain) : undefined;
+  } catch (error) {
+    if (error instanceof FencepostError) return undefined;
+    throw error;
+  }
+}
