@@ -14,6 +14,7 @@ import { renderGroup } from './views/group.js';
 import { renderLeases } from './views/leases.js';
 import { renderMissedWork } from './views/missed-work.js';
 import { sentence, userText } from './views/parts.js';
+import { renderSchedules } from './views/schedules.js';
 import { fillWhoHeld, submitWhoHeld } from './views/who-held.js';
 
 /** The page is drawn at most this often, however many events arrive. */
@@ -75,6 +76,7 @@ function draw(): void {
   if (status !== undefined && activity !== undefined) renderCharts(status.nodeId, leaderOf(status), activity);
   renderDomain(session);
   renderGroup(session);
+  renderSchedules(session);
   renderLeases(session);
   renderFeed(session);
 }

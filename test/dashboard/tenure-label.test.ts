@@ -7,3 +7,7 @@ it('marks a release whose work went wrong, and no other', () => {
   expect(toneOf('time limit')).toBe('bad');
   expect(toneOf('')).not.toBe('bad');
 });
+
+it.each(['withdrawn', 'left_queue'])('does not show a grant that ended as %s as work', (reason) => {
+  expect(tenureLabel({ reason } as Tenure).text).toBe('never received');
+});

@@ -7,6 +7,7 @@ import type {
   Freshness,
   HistoryResponse,
   ListResponse,
+  ListSchedulesResponse,
   ListSemaphoresResponse,
   Status,
   WatchResponse,
@@ -71,6 +72,10 @@ export class Api {
 
   semaphores(prefix: string, pageToken: string, signal: AbortSignal): Promise<ListSemaphoresResponse> {
     return this.#json('fencepost.v1.ClusterService/ListSemaphores', { prefix, pageToken }, signal);
+  }
+
+  schedules(prefix: string, pageToken: string, signal: AbortSignal): Promise<ListSchedulesResponse> {
+    return this.#json('fencepost.v1.LeaseService/ListSchedules', { prefix, pageToken }, signal);
   }
 
   history(request: GetHistoryRequest, signal: AbortSignal): Promise<HistoryResponse> {

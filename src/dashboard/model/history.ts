@@ -21,9 +21,15 @@ export function isHeld({ reason = '' }: Tenure): boolean {
   return reason === '';
 }
 
+/** Whether no client received the grant, so that no work ran under it. */
+export function wasNeverReceived({ reason }: Tenure): boolean {
+  return reason === 'withdrawn' || reason === 'left_queue';
+}
+
 /** Names the state of a tenure. A release has a note only if its work went wrong. */
 export function tenureLabel(tenure: Tenure): Label {
   if (isHeld(tenure)) return { text: 'held', tone: 'good' };
+  if (wasNeverReceived(tenure)) return { text: 'never received', tone: 'plain' };
   const { reason = '', note = '' } = tenure;
   const label = endLabel(`END_REASON_${reason.toUpperCase()}`);
   return reason === 'released' && note !== '' ? { ...label, tone: 'bad' } : label;

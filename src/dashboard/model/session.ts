@@ -9,6 +9,7 @@ import { History } from './history.js';
 import { LeasePage } from './lease-page.js';
 import type { Source } from './reads.js';
 import type { Route } from './route.js';
+import { Schedules } from './schedules.js';
 import { Selection } from './selection.js';
 import { Task } from './task.js';
 
@@ -21,6 +22,9 @@ export class Session {
   route: Route;
   page: LeasePage;
   selection: Selection | undefined;
+  schedules: Schedules;
+  /** The schedule of the selected domain is read by itself, because `schedules` may not cover it. */
+  selectedSchedules: Schedules | undefined;
   group: Group | undefined;
   feed = new Feed();
   follower: Follower;
@@ -37,7 +41,10 @@ export class Session {
     history: new Task(),
     follower: new Task(),
     group: new Task(),
+    schedules: new Task(),
+    selectedSchedules: new Task(),
   };
+  readonly #readablePrefixes = (): readonly string[] => this.cluster.status?.caller?.readablePrefixes ?? [''];
   /** The reads wait for the first status, so that a visitor without a token causes only one denial. */
   #state: 'paused' | 'starting' | 'running' = 'paused';
 
@@ -46,7 +53,8 @@ export class Session {
     this.#api = new Api(bearerToken);
     this.cluster = new Cluster(this.#api);
     this.#source = { api: this.#api, freshness: () => this.cluster.freshness };
-    this.deadlocks = new Deadlocks(this.#api, () => this.cluster.status?.caller?.readablePrefixes ?? ['']);
+    this.deadlocks = new Deadlocks(this.#api, this.#readablePrefixes);
+    this.schedules = new Schedules(this.#api, route.prefix, this.#readablePrefixes);
     this.#changed = changed;
     this.route = route;
     this.page = new LeasePage(this.#source, { ...route, after: '' });
@@ -69,6 +77,7 @@ export class Session {
         this.#runPage();
         this.#runSelection();
         this.#runGroup();
+        this.#runSchedules();
         this.#tasks.deadlocks.start(this.deadlocks, this.#changed);
       }
       this.#changed();
@@ -90,6 +99,7 @@ export class Session {
       this.#runSelection();
     }
     if (groupOf(route) !== groupOf(before)) this.#runGroup();
+    if (route.prefix !== before.prefix) this.#runSchedules();
     this.#changed();
   }
 
@@ -132,6 +142,8 @@ export class Session {
     const selection = domain === '' ? undefined : new Selection(this.#source, new History(this.#api, domain, at));
     const feed = new Feed();
     this.selection = selection;
+    // A name sorts before all longer names that start with it, so one page is enough.
+    this.selectedSchedules = selection && new Schedules(this.#api, domain, this.#readablePrefixes, 1);
     this.feed = feed;
     return new Follower(this.#api, selection?.name ?? this.prefix, {
       events: (events) => {
@@ -164,9 +176,17 @@ export class Session {
     else if (this.#state === 'running') this.#tasks.group.start(this.group, this.#changed);
   }
 
+  #runSchedules(): void {
+    const { prefix } = this.route;
+    if (prefix !== this.schedules.prefix) this.schedules = new Schedules(this.#api, prefix, this.#readablePrefixes);
+    if (this.#state === 'running') this.#tasks.schedules.start(this.schedules, this.#changed);
+  }
+
   #runSelection(): void {
     if (this.#state !== 'running') return;
     this.#tasks.follower.start(this.follower, this.#changed);
+    if (this.selectedSchedules === undefined) this.#tasks.selectedSchedules.stop();
+    else this.#tasks.selectedSchedules.start(this.selectedSchedules, this.#changed);
     if (this.selection === undefined) {
       this.#tasks.selection.stop();
       this.#tasks.history.stop();

@@ -11,6 +11,7 @@ import {
   domainLink,
   elapsed,
   emptyState,
+  fact,
   HELD_TOO_LONG,
   sentence,
   staleBadge,
@@ -20,12 +21,13 @@ import {
   userText,
   vacancy,
 } from './parts.js';
+import { scheduleFacts } from './schedules.js';
 import { timeline } from './timeline.js';
 
 /** A lease may have thousands of labels, and each of 100 waiters as many. */
 const MAX_LABELS = { lease: 50, waiter: 3 } as const;
 
-export function renderDomain({ selection, cluster, route }: Session): void {
+export function renderDomain({ selection, selectedSchedules, cluster, route }: Session): void {
   byId('domain').hidden = selection === undefined;
   if (selection === undefined) return;
   const { name, domain, problem, history } = selection;
@@ -48,23 +50,36 @@ export function renderDomain({ selection, cluster, route }: Session): void {
   const slots = tenures
     .filter((tenure) => tenure.domain !== name && isHeld(tenure))
     .map((tenure) => h('li', {}, domainLink(route, tenure.domain)));
+  const schedule = selectedSchedules?.of(name);
+  const isScheduled = schedule !== undefined;
   render(
     'domain-body',
     h(
       'div.now',
       {},
-      h('div', { id: 'current' }, h('h3', {}, 'Lease'), facts(domain, slots, history, cluster)),
-      h('div', { id: 'queue' }, h('h3', {}, 'Queue'), ...queue(domain, route)),
+      schedule &&
+        h('div', { id: 'schedule', 'data-key': 'schedule' }, h('h3', {}, 'Schedule'), scheduleFacts(schedule)),
+      h('div', { id: 'current' }, h('h3', {}, 'Lease'), facts(domain, slots, history, cluster, isScheduled)),
+      h(
+        'div',
+        { id: 'queue' },
+        h('h3', {}, isScheduled ? 'Replicas that wait for a run' : 'Queue'),
+        ...queue(domain, route),
+      ),
     ),
     h('div.past', { id: 'history' }, h('h3', {}, 'Recent holders'), ...timeline(history, cluster)),
   );
 }
 
 /** A semaphore has no lease of its own, so the panel links to the held `slots` in its history. */
-function facts(domain: Domain, slots: readonly Element[], history: History, cluster: Cluster): Element {
+function facts(
+  domain: Domain,
+  slots: readonly Element[],
+  history: History,
+  cluster: Cluster,
+  isScheduled: boolean,
+): Element {
   const now = cluster.activity?.nowUnixMs ?? 0;
-  const fact = (name: string, ...value: Child[]): Element =>
-    h('div', { 'data-key': name }, h('dt', {}, name), h('dd', {}, ...value));
   const when = (unixMs: string | undefined): Child[] => [
     time(timeOf(unixMs)),
     h('span.muted', {}, `, ${elapsed(unixMs, now) ?? ''} ago`),
@@ -78,7 +93,7 @@ function facts(domain: Domain, slots: readonly Element[], history: History, clus
     return h(
       'dl.facts',
       {},
-      fact('State', vacancy(domain)),
+      fact('State', vacancy(domain, isScheduled)),
       coolDownLeftMs > 0 && fact('Time left', timeLeft(domain)),
       latest && !isHeld(latest) && fact('Last seen', ...when(latest.endedAtUnixMs)),
     );

@@ -4,6 +4,7 @@ import type { Cluster } from '../model/cluster.js';
 import { count } from '../model/format.js';
 import type { LeasePage, Row } from '../model/lease-page.js';
 import { hasFilters, hashOf, type Route } from '../model/route.js';
+import type { Schedules } from '../model/schedules.js';
 import type { Session } from '../model/session.js';
 import { byId, type Child, h, render } from './dom.js';
 import {
@@ -25,7 +26,7 @@ import {
 const DOMAIN = /^[\w.~:@+=-]+(\/[\w.~:@+=-]+)*(#\d+)?$/;
 const SCAN_ACTIONS = { running: 'Stop', stopped: 'Continue', done: 'Search again' } as const;
 
-export function renderLeases({ page, route, earlierPages, cluster }: Session): void {
+export function renderLeases({ page, route, earlierPages, cluster, schedules }: Session): void {
   const { rows, scan, problem } = page;
   // The previous rows stay until the new ones arrive, so that the page does not jump.
   const loading = rows === undefined && problem === undefined;
@@ -40,7 +41,7 @@ export function renderLeases({ page, route, earlierPages, cluster }: Session): v
   );
   // A filter can take seconds, and other rows must not pass for its result.
   if (!loading || hasFilters(page.query)) {
-    render('lease-rows', ...(rows ?? []).map((domain) => row(route, domain, page.semaphores, cluster)));
+    render('lease-rows', ...(rows ?? []).map((domain) => row(route, domain, page.semaphores, cluster, schedules)));
     render('lease-notice', notice(page, route));
   }
   render('page-status', statusOf(page, earlierPages.length + 1));
@@ -51,11 +52,11 @@ export function renderLeases({ page, route, earlierPages, cluster }: Session): v
   byId('next').setAttribute('aria-disabled', String(page.next === ''));
 }
 
-function holder(route: Route, domain: Row, semaphores: readonly Semaphore[]): Element {
+function holder(route: Route, domain: Row, semaphores: readonly Semaphore[], isScheduled: boolean): Element {
   const { name, lease, isSemaphore = false } = domain;
   if (lease?.shared === true && !name.includes('#'))
     return h('span.badge.accent', {}, prefixLink(route, `${name}#`, 'shared by readers'));
-  if (!isSemaphore) return lease === undefined ? vacancy(domain) : userText(lease.holder);
+  if (!isSemaphore) return lease === undefined ? vacancy(domain, isScheduled) : userText(lease.holder);
   const use = semaphores.find((each) => each.name === name);
   const text = use === undefined ? 'slots' : `${count(use.taken ?? 0)} of ${count(use.slots)} slots taken`;
   return h('span.badge.accent', {}, prefixLink(route, `${name}#`, text));
@@ -69,13 +70,24 @@ function lifelineBadge(lease: Lease | undefined): Child {
   return h('div', { title: explanation }, badge({ text, tone: 'bad' }));
 }
 
-function row(route: Route, domain: Row, semaphores: readonly Semaphore[], cluster: Cluster): Element {
+function row(
+  route: Route,
+  domain: Row,
+  semaphores: readonly Semaphore[],
+  cluster: Cluster,
+  schedules: Schedules,
+): Element {
   const now = cluster.activity?.nowUnixMs ?? 0;
   const { name, lease, queueLength = 0 } = domain;
   const { principal = '', waitingSinceUnixMs, possibleDeadlock = false } = domain.details ?? {};
   const grantedAtUnixMs = lease?.grantedAtUnixMs ?? domain.oldestSlotUnixMs;
   const isHeldTooLong = cluster.isHeldTooLong(name, grantedAtUnixMs);
-  const wait = elapsed(waitingSinceUnixMs, now);
+  const isScheduled = schedules.of(name) !== undefined;
+  // A replica waits for as long as its next run is away, so that time shows no problem.
+  const wait = isScheduled ? undefined : elapsed(waitingSinceUnixMs, now);
+  const queue = isScheduled
+    ? h('span.badge.plain', {}, `${count(queueLength)} ready`)
+    : h('span.badge.accent', {}, `${count(queueLength)} waiting`);
   return h(
     name === route.domain ? 'tr.selected' : 'tr',
     { 'data-key': name },
@@ -83,7 +95,7 @@ function row(route: Route, domain: Row, semaphores: readonly Semaphore[], cluste
     h(
       'td.holder',
       {},
-      holder(route, domain, semaphores),
+      holder(route, domain, semaphores, isScheduled),
       possibleDeadlock && h('div', {}, badge({ text: 'possible deadlock', tone: 'bad' })),
       isHeldTooLong && h('div', {}, badge(HELD_TOO_LONG)),
       lifelineBadge(lease),
@@ -93,7 +105,7 @@ function row(route: Route, domain: Row, semaphores: readonly Semaphore[], cluste
     h(
       'td.number.queue',
       {},
-      queueLength === 0 ? blank() : h('span.badge.accent', {}, `${count(queueLength)} waiting`),
+      queueLength === 0 ? blank() : queue,
       wait !== undefined && h('div.detail', { title: 'The longest wait' }, `for ${wait}`),
     ),
     h(

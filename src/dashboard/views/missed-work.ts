@@ -1,4 +1,4 @@
-/** The notice about monitored domains that have exceeded a limit, or whose last run is unknown. */
+/** The notice about schedules in trouble, and about monitored domains that have exceeded a limit or whose last run is unknown. */
 import { missedWorkText } from '../../base/missed-work.js';
 import { duration } from '../model/format.js';
 import type { Session } from '../model/session.js';

@@ -61,9 +61,15 @@ export function timeLeft({ lease, leftMs = 0, coolDownLeftMs = 0 }: Domain, isHe
 }
 
 /** Names the state of a domain that has no lease. */
-export function vacancy({ coolDownLeftMs = 0, queueLength = 0 }: Domain): Element {
+export function vacancy({ coolDownLeftMs = 0, queueLength = 0 }: Domain, isScheduled: boolean): Element {
   if (coolDownLeftMs > 0) return badge({ text: 'cool-down', tone: 'warn' });
+  if (isScheduled) return badge({ text: 'between runs', tone: 'plain' });
   return badge({ text: queueLength > 0 ? 'waiters only' : 'no lease', tone: 'plain' });
+}
+
+/** One entry of a `dl.facts`. */
+export function fact(name: string, ...value: Child[]): Element {
+  return h('div', { 'data-key': name }, h('dt', {}, name), h('dd', {}, ...value));
 }
 
 export function emptyState(title: string, ...detail: Child[]): Element {

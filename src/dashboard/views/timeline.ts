@@ -4,7 +4,7 @@ import type { HistoryGap } from '../generated/v1.js';
 import type { Cluster } from '../model/cluster.js';
 import { noteOf } from '../model/feed.js';
 import { duration, type Label, moment, timeOf } from '../model/format.js';
-import { type History, isHeld, tenureLabel } from '../model/history.js';
+import { type History, isHeld, tenureLabel, wasNeverReceived } from '../model/history.js';
 import { MINUTE_MS, utcMinute } from '../model/local-time.js';
 import { type Child, h } from './dom.js';
 import { badge, HELD_TOO_LONG, sentence, time, token, userText } from './parts.js';
@@ -120,7 +120,7 @@ function tenureRow(span: Span): Element {
     h('td', {}, userText(holder), h('div.detail', {}, userText(principal))),
     h('td.wide-only', { title: domain }, token(span.token)),
     h('td.wide-only', {}, time(from)),
-    h('td', {}, duration(to - from)),
+    h('td', {}, wasNeverReceived(span) ? 'never' : duration(to - from)),
     h('td.outcome', {}, badge(outcome), note !== '' && h('span.muted', {}, ' ', userText(note))),
   );
 }
