@@ -52,7 +52,7 @@ async function triggered(script: string): Promise<Child> {
 /** Waits until the program runs, and sends the first signal. */
 async function askToStop(replica: Child): Promise<void> {
   await until('the program to start', () => replica.stdout.includes('started'));
-  replica.signalGroup('SIGTERM');
+  replica.signal('SIGTERM');
   await until('the replica to notice the signal', () => replica.stderr.includes('A second signal'));
 }
 
