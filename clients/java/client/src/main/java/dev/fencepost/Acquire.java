@@ -159,6 +159,11 @@ final class Acquire {
     if (!response.getRequestId().equals(request.getRequestId()) || !name.equals(domain)) {
       throw FencepostException.unexpected(domain + ": the response does not fit the acquire. Upgrade this client.");
     }
+    if (request.hasSchedule() && !lease.hasRun()) {
+      // The error is retryable, so that the job starts when the upgrade has ended.
+      throw FencepostException.nodeBehind(
+          domain + ": a node ignored the schedule, so the grant was withdrawn. Upgrade all members first.");
+    }
     if (lease.getMinHoldMs() != request.getMinHoldMs() || lease.hasShare() != request.getShared()) {
       throw FencepostException.unexpected(
           domain + ": a node ignored minHold or shared, so the grant was withdrawn. Upgrade all members first.");

@@ -39,11 +39,19 @@ public final class FencepostClient implements AutoCloseable {
     void run(int shard, Lease lease) throws Exception;
   }
 
+  /** The work of a schedule. An interrupt tells it that its lease is lost. */
+  @FunctionalInterface
+  public interface Job {
+    /** Does one attempt at a run. It succeeds by returning, and fails by throwing. The client releases the lease. */
+    void run(Lease lease, Run run) throws Exception;
+  }
+
   private final Settings settings;
   private final Retry retry;
   private final Cleanup cleanup;
   private final Renewer renewer;
   final Lifeline lifeline;
+  private final Replicas replicas = new Replicas();
   private final Set<Watch> watches = ConcurrentHashMap.newKeySet();
 
   FencepostClient(Settings settings, Supplier<Clock.Moment> clock) {
@@ -138,6 +146,27 @@ public final class FencepostClient implements AutoCloseable {
     return Elect.run(this, domain, options, Objects.requireNonNull(leader));
   }
 
+  /** Runs a scheduled job with the {@linkplain LeaseOptions#LeaseOptions() default options}. */
+  public void schedule(String domain, Schedule schedule, Job job) throws InterruptedException {
+    schedule(domain, schedule, new LeaseOptions(), job);
+  }
+
+  /**
+   * Runs the job on a new thread whenever a run is due, in one of the processes that make this call. A run counts as done
+   * when the job returns. After an exception, which is logged, a crash or a lost lease, the cluster grants the same run
+   * again, so the job must be safe to repeat for one {@link Run#dueAt}. Missed runs follow in order. An earlier attempt in
+   * a paused process may still be running, and only a guard stops its writes. See docs/guides/schedules.md.
+   *
+   * <p>The call returns when the client is closed. Neither that close nor an interrupt of the caller interrupts the job.
+   *
+   * @param options without a wait, slots, sharing or a minimum hold
+   * @throws InterruptedException after a running job has ended and its lease is released
+   * @throws FencepostException if it is not retryable, such as INVALID_REQUEST for an invalid cron expression
+   */
+  public void schedule(String domain, Schedule schedule, LeaseOptions options, Job job) throws InterruptedException {
+    replicas.run(this, domain, options.withSchedule(schedule), Objects.requireNonNull(job));
+  }
+
   /**
    * Works in a group until an interrupt or an error, with a thread for each shard. Work that throws starts again after
    * a pause. See docs/guides/groups.md.
@@ -206,12 +235,16 @@ public final class FencepostClient implements AutoCloseable {
   }
 
   /**
-   * Ends all calls and watches with the code CLOSED, and releases all leases, whose holders see a loss. The work of
+   * Waits up to a minute for the running jobs of {@link #schedule}, and starts no further one.
+   *
+   * <p>Then ends all calls and watches with the code CLOSED, and releases all leases, whose holders see a loss. The work of
    * {@link #elect} and {@link #group} is interrupted first, and has 2 s to end. Work that still runs causes a warning.
    * The call gives up after 3 s without progress, and the remaining leases then expire.
    */
   @Override
   public void close() {
+    // A job still needs its renewals, and may use this client for other leases.
+    replicas.close();
     retry.scope.close();
     watches.forEach(Watch::close);
     renewer.revokeAll();

@@ -59,6 +59,10 @@ public class FencepostException extends RuntimeException {
     return new FencepostException(UNEXPECTED, message, true, 0, 0);
   }
 
+  static FencepostException nodeBehind(String message) {
+    return new FencepostException("NODE_BEHIND", message, false, 1, 0);
+  }
+
   static FencepostException closed() {
     return new FencepostException(CLOSED, "The client or the watch was closed.", true, 0, 0);
   }

@@ -10,7 +10,9 @@ import dev.fencepost.v1.ReleaseRequest;
 import dev.fencepost.v1.ReleaseResponse;
 import dev.fencepost.v1.WorkOutcome;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -55,6 +57,11 @@ public final class Lease implements AutoCloseable, FencedLease {
   private volatile boolean endedBeforeRelease;
   /** Whether the work's last run has failed. */
   private volatile boolean workFailed;
+  /** Unlike {@link #workFailed}, it includes work that was told to stop. */
+  private volatile boolean workUnfinished;
+  private volatile boolean runCompleted;
+  /** It is null unless the lease was granted for a schedule. */
+  private final @Nullable Run run;
   private final LeaseInfo info;
   private final Grant grant;
   private final Supplier<Clock.Moment> clock;
@@ -93,6 +100,7 @@ public final class Lease implements AutoCloseable, FencedLease {
     grant = new Grant(info.domain(), info.token(), "fencepost:" + header.getCluster(), header.getIncarnation());
     ttlMs = info.ttl().toMillis();
     crashGraceMs = reply.body().getGranted().getCrashGraceMs();
+    run = runOf(reply.body().getGranted());
     releaseWaitMs = Math.min(ttlMs, callTimeoutMs);
     visitedAt = clock.get().monotonicMs();
   }
@@ -208,15 +216,17 @@ public final class Lease implements AutoCloseable, FencedLease {
 
   /**
    * Passes the work's exception to the client's listener, as the {@link LeaseEvent#error} of this lease's end. Call it
-   * before {@link #close}, which cannot see an exception. {@code elect} and {@code group} call it themselves. It ignores
-   * an interrupt and a jeopardy, which only tell the work to stop. The cluster's history then shows the work as failed,
-   * but never gets the exception's text. Null clears an earlier failure.
+   * before {@link #close}, which cannot see an exception. {@code elect}, {@code group} and {@code schedule} call it
+   * themselves. It ignores an interrupt and a jeopardy, which only tell the work to stop. The cluster's history then shows
+   * the work as failed, but never gets the exception's text. A scheduled run is repeated after any exception that is passed
+   * here. Null clears an earlier failure.
    */
   public void reportFailure(@Nullable Throwable error) {
     if (error == null) {
       clearFailure();
       return;
     }
+    workUnfinished = true;
     boolean obeyed = error instanceof LeaseLostException lost ? lost.reason().equals("jeopardy") : Elect.isStop(error);
     if (obeyed) return;
     // Work may learn of the client's close through the loss of its lease.
@@ -233,6 +243,21 @@ public final class Lease implements AutoCloseable, FencedLease {
   static LeaseRef refOf(dev.fencepost.v1.Lease lease) {
     if (lease.hasShare()) return lease.getShare();
     return LeaseRef.newBuilder().setDomain(lease.getDomain()).setToken(lease.getToken()).build();
+  }
+
+  private static @Nullable Run runOf(dev.fencepost.v1.Lease lease) {
+    if (!lease.hasRun()) return null;
+    return new Run(Instant.ofEpochMilli(lease.getRun().getDueAtUnixMs()), lease.getRun().getAttempt());
+  }
+
+  /** Returns the attempt that the lease of a schedule is for. */
+  Run run() {
+    return Objects.requireNonNull(run);
+  }
+
+  /** Makes the release complete the scheduled run, unless the job has reported a failure. */
+  void completeRun() {
+    runCompleted = !workUnfinished;
   }
 
   /** Returns whether the lease is lost, or its release has found that the cluster had ended it. */
@@ -273,6 +298,7 @@ public final class Lease implements AutoCloseable, FencedLease {
   /** Forgets the failure of the work's earlier run. */
   void clearFailure() {
     workFailed = false;
+    workUnfinished = false;
     if (reporter != null) reporter.setWorkError(null);
   }
 
@@ -458,6 +484,7 @@ public final class Lease implements AutoCloseable, FencedLease {
   }
 
   private WorkOutcome outcome() {
+    if (runCompleted) return WorkOutcome.WORK_OUTCOME_SUCCEEDED;
     String lossReason = loss.isDone() ? loss.join().reason() : "";
     return switch (lossReason) {
       case "no_progress" -> WorkOutcome.WORK_OUTCOME_NO_PROGRESS;

@@ -109,6 +109,10 @@ public final class LeaseOptions {
     return with(template.toBuilder().clearMetadata().putAllMetadata(metadata));
   }
 
+  LeaseOptions withSchedule(Schedule schedule) {
+    return with(template.toBuilder().setSchedule(schedule.spec));
+  }
+
   LeaseOptions withWaitMs(long ms) {
     return new LeaseOptions(template.toBuilder(), ms, callTimeoutMs, progressTimeoutMs);
   }

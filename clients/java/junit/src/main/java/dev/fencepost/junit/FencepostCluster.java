@@ -6,6 +6,7 @@ import dev.fencepost.FencepostClient;
 import dev.fencepost.Grant;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -123,6 +124,15 @@ public final class FencepostCluster
   /** Releases the successor of {@link #supersede}. */
   public void release(String domain) {
     send(Map.of("op", "release", "domain", domain));
+  }
+
+  /**
+   * Starts the oldest unfinished run of a schedule now, waits for the end of that attempt, and returns the run's due time.
+   * The run keeps its due time, which is usually in the future, so each successful call moves on by one run. Throws if the
+   * attempt does not succeed, if no replica appears within 20 s, or if the job still runs after 90 s.
+   */
+  public Instant trigger(String domain) {
+    return Instant.ofEpochMilli(send(Map.of("op", "trigger", "domain", domain)).get("dueAtUnixMs").getAsLong());
   }
 
   @Override

@@ -41,6 +41,12 @@ final class Beans {
       FencepostProperties.rejectUnknown(environment);
       return order.closeLast(properties.connect(bundles, listener.getIfAvailable(), tokens.getIfAvailable()));
     }
+
+    @Bean
+    @Lazy(false)
+    ScheduleRunner fencepostScheduleRunner(ConfigurableApplicationContext context) {
+      return new ScheduleRunner(context);
+    }
   }
 
   @Configuration(proxyBeanMethods = false)

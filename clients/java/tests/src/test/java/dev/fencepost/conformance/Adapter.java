@@ -11,6 +11,7 @@ import dev.fencepost.LeaseInfo;
 import dev.fencepost.LeaseOptions;
 import dev.fencepost.Names;
 import dev.fencepost.NotGrantedException;
+import dev.fencepost.Schedule;
 import dev.fencepost.jdbc.FenceRejectedException;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -18,6 +19,7 @@ import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.time.Duration;
+import java.time.ZoneId;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -30,7 +32,8 @@ final class Adapter {
   private record Command(
       int id, String op, int target, String domain, List<String> domains, String prefix, String name, String key,
       long ttlMs, long waitMs, int slots, boolean shared, int shards, String kind, boolean closes,
-      long rebalanceDelayMs, String work, long coolDownMs, long crashGraceMs, long progressTimeoutMs) {
+      long rebalanceDelayMs, String work, long coolDownMs, long crashGraceMs, long progressTimeoutMs,
+      long everyMs, String cron, String timeZone, boolean latestOnly, boolean fails) {
     LeaseOptions options() {
       return new LeaseOptions()
           .withTtl(Duration.ofMillis(ttlMs))
@@ -47,6 +50,8 @@ final class Adapter {
   private static final FencepostClient CLIENT = connect();
   private static final Map<Integer, Thread> THREADS = new ConcurrentHashMap<>();
   private static final Map<Integer, AutoCloseable> HELD = new ConcurrentHashMap<>();
+  /** The end of the running job of each schedule, which tells whether the job fails. */
+  private static final Map<Integer, CompletableFuture<Boolean>> JOB_ENDS = new ConcurrentHashMap<>();
   private static final CompletableFuture<Void> FINISH = new CompletableFuture<>();
 
   private Adapter() {}
@@ -67,7 +72,7 @@ final class Adapter {
     try {
       return run(command);
     } catch (InterruptedException cancelled) {
-      return List.of("group", "elect").contains(command.op()) ? Map.of() : Map.of("error", "cancelled");
+      return List.of("group", "elect", "schedule").contains(command.op()) ? Map.of() : Map.of("error", "cancelled");
     } catch (Exception error) {
       return Map.of("error", error instanceof NotGrantedException ? "not_granted" : "failed", "message", "" + error);
     }
@@ -129,6 +134,8 @@ final class Adapter {
       case "release" -> HELD.get(command.target()).close();
       case "watch" -> watch(command);
       case "group" -> group(command);
+      case "schedule" -> schedule(command);
+      case "endJob" -> JOB_ENDS.get(command.target()).complete(command.fails());
       case "elect" -> CLIENT.elect(command.domain(), command.options(), lease -> work(command, 0, lease));
       default -> throw new IllegalArgumentException(command.op());
     }
@@ -156,6 +163,19 @@ final class Adapter {
       boolean fails = "fails".equals(command.work()) || ("firstFails".equals(command.work()) && shard == 0);
       if (fails) throw new IllegalStateException("the work failed");
       if (!"returns".equals(command.work())) work(command, shard, lease);
+    });
+  }
+
+  private static void schedule(Command command) throws InterruptedException {
+    var schedule = command.cron() == null
+        ? Schedule.every(Duration.ofMillis(command.everyMs()))
+        : Schedule.cron(command.cron(), ZoneId.of(command.timeZone()));
+    CLIENT.schedule(command.domain(), schedule.withLatestOnly(command.latestOnly()), command.options(), (lease, run) -> {
+      var end = new CompletableFuture<Boolean>();
+      JOB_ENDS.put(command.id(), end);
+      event(command, "started", Map.of("domain", lease.domain(), "token", Long.toString(lease.token()),
+          "dueAtMs", run.dueAt().toEpochMilli(), "attempt", run.attempt()));
+      if (end.join()) throw new IOException("the job failed");
     });
   }
 
