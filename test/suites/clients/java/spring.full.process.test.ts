@@ -35,7 +35,8 @@ const pathOf = (code: string): string => code.split(/\s/)[1] ?? '';
 const block = (name: string): string =>
   blocksIn(MANUAL, 'java', 'xml', 'yaml', 'groovy', 'properties').find((code) => pathOf(code).endsWith(name)) ??
   expect.unreachable(`The manual has no ${name}.`);
-const SOURCES = ['App.java', 'application.properties', 'ClusterTestBase.java'].map(block);
+const SOURCES = ['/App.java', 'ClusterTestBase.java'].map(block);
+const SHEDLOCK = blocksIn(MANUAL, 'xml').find((code) => code.includes('shedlock-spring')) ?? '';
 const STARTER = 'org.springframework.boot:spring-boot-starter';
 
 const PRINT_HEALTH = `
@@ -137,8 +138,7 @@ describe.skipIf(missing)('the Spring Boot application', () => {
   });
 
   it.skipIf(gradleMissing)('builds with Gradle (needs gradle or FENCEPOST_GRADLE_BIN)', async () => {
-    const app = block('App.java').replace(/^.*(shedlock|SchedulerLock).*\n|@Component[^]*/gm, '');
-    await create('gradle', [block('build.gradle').replace('\n', GRADLE_PROJECT), app, block('ClusterTestBase.java')]);
+    await create('gradle', [block('build.gradle').replace('\n', GRADLE_PROJECT), ...SOURCES]);
     await shell('gradle', BUILD.replace(/^mvn .*/m, `${GRADLE} --no-daemon test`)).success();
     expect(passedIn('gradle/build/test-results/test')).toEqual(['ExpiryTest', 'LedgerTest']);
   });
@@ -152,10 +152,11 @@ describe.skipIf(missing)('the Spring Boot application', () => {
     expect(passedIn(`${tool}/target/surefire-reports`)).toEqual(['ExpiryTest', 'LedgerTest']);
   });
 
-  describe('without the guard', () => {
+  describe('with ShedLock and without the guard', () => {
     beforeAll(async () => {
-      const source = withoutGuard(block('App.java')) + PRINT_HEALTH;
-      await create('unguarded', [pomWith(`${STARTER}-actuator`), source, block('application.properties')]);
+      const source = withoutGuard(block('LockedApp.java')) + PRINT_HEALTH;
+      const pom = pomWith(`${STARTER}-actuator`).replace('<dependencies>', `$&${SHEDLOCK}`);
+      await create('unguarded', [pom, source, block('application.properties')]);
       await shell('unguarded', withoutGuard(BUILD)).success();
       await shell('', 'fencepost cert --dir tls --node n1=127.0.0.1 --client billing').success();
     });
