@@ -9,6 +9,7 @@ import { SILENT_LOGGER } from '../../client/lease/events.js';
 import { FaultyCluster } from '../../testing/processes/faulty-cluster.js';
 import type { ProcessNode } from '../../testing/processes/nodes.js';
 import { forceEnd, SUCCESSOR, supersede } from '../../testing/supersede.js';
+import { trigger } from '../../testing/trigger.js';
 import { EXIT, type Io } from '../io.js';
 import { reset } from './reset.js';
 
@@ -27,6 +28,7 @@ const ARGUMENT = {
   expire: 'domain',
   supersede: 'domain',
   release: 'domain',
+  trigger: 'domain',
   reset: undefined,
   stop: undefined,
 } as const;
@@ -110,6 +112,12 @@ class Session {
       }
       case 'supersede':
         return { lease: await this.#supersede(domainOf(argument)) };
+      case 'trigger': {
+        const domain = domainOf(argument);
+        await cluster.untilLeader();
+        const dueAt = await trigger(cluster.endpoints, domain);
+        return { dueAt: dueAt.toISOString() };
+      }
       case 'expire':
         await this.#expire(domainOf(argument));
         break;

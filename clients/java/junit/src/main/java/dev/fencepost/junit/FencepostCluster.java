@@ -129,10 +129,11 @@ public final class FencepostCluster
   /**
    * Starts the oldest unfinished run of a schedule now, waits for the end of that attempt, and returns the run's due time.
    * The run keeps its due time, which is usually in the future, so each successful call moves on by one run. Throws if the
-   * attempt does not succeed, if no replica appears within 20 s, or if the job still runs after 90 s.
+   * attempt does not succeed, if no replica appears within 20 s, or if the job still runs after 90 s. The job must not
+   * call this cluster's methods, which run one at a time.
    */
   public Instant trigger(String domain) {
-    return Instant.ofEpochMilli(send(Map.of("op", "trigger", "domain", domain)).get("dueAtUnixMs").getAsLong());
+    return Instant.parse(send(Map.of("op", "trigger", "domain", domain)).get("dueAt").getAsString());
   }
 
   @Override

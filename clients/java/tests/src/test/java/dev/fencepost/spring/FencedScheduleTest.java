@@ -77,7 +77,8 @@ final class FencedScheduleTest {
   @Test
   void aLazyBeanRepeatsAFailedRunAlsoAfterAPause() {
     app.withBean(FailsOnce.class).withPropertyValues("job.domain=spring/settle").run(context -> {
-      assertThrows(IllegalStateException.class, () -> CLUSTER.trigger("spring/settle"));
+      var failure = assertThrows(IllegalStateException.class, () -> CLUSTER.trigger("spring/settle"));
+      assertTrue(failure.getMessage().contains("has not succeeded (failed)"), failure.getMessage());
       context.stop();
       context.start();
       var runs = context.getBean(FailsOnce.class).runs;
