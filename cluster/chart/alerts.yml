@@ -314,6 +314,29 @@ groups:
         annotations:
           summary: 'The outbox {{ $labels.queue }} has no sender that reaches its database.'
           description: 'Start `fencepost outbox run`. If it is already running, read its log.'
+  - name: fencepost-schedules
+    rules:
+      # A run of a schedule has been waiting for minutes, or a job is still running long after its next run was due. The
+      # alert also fires if a schedule is suspended, because its oldest missed run is more than 30 days old.
+      - alert: FencepostJobLate
+        # Only the leader reports it, so the range bridges an election.
+        expr: max by (namespace, job, domain) (max_over_time(fencepost_schedule_problem{problem!="failing"}[1m])) == 1
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The scheduled job {{ $labels.domain }} is late.'
+          description: 'Run `fencepost schedule show {{ $labels.domain }}`, and start a replica if none waits.'
+      # The attempts at a run of a schedule have been failing for three minutes. The cluster keeps granting that run, and the
+      # later runs wait for it.
+      - alert: FencepostJobFailing
+        expr: max by (namespace, job, domain) (max_over_time(fencepost_schedule_problem{problem="failing"}[1m])) == 1
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The scheduled job {{ $labels.domain }} keeps failing.'
+          description: 'Run `fencepost schedule show {{ $labels.domain }}`, and read the log of the replica that it names.'
   # These rules need the setting monitoredDomains.
   - name: fencepost-domains
     rules:

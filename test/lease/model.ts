@@ -5,7 +5,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { EndedView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
-import type { LeaseOptions } from '../../src/base/lease-options.js';
 import { CRASH_END } from '../../src/base/lifeline.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import type { SemaphoreView } from '../../src/base/semaphores.js';
@@ -25,6 +24,7 @@ import type {
 } from '../../src/lease/types.js';
 import type { Loaded } from '../../src/replica/types.js';
 import { BASE, contents } from './kit.js';
+import { bare, conflictingField, numbered, optionsOf } from './request-model.js';
 import { afterAttempt, afterChange, afterStep, newSchedule, outcomeOf } from './schedule-model.js';
 
 type Reason = FinishedRequest['reason'];
@@ -689,36 +689,4 @@ export class LeaseModel {
 /** A lease with the domain and the token that its holder presents to guards. */
 export function presented(lease: Lease): Lease {
   return lease.sharedToken === undefined ? lease : { ...lease, domain: bare(lease.domain), token: lease.sharedToken };
-}
-
-function numbered(name: Domain, length: number): Domain[] {
-  return Array.from({ length }, (_, number) => `${name}#${number}` as Domain);
-}
-
-function optionsOf({ minHoldMs, shared, crashGraceMs, lifelineId, schedule }: LeaseOptions): LeaseOptions {
-  return {
-    ...(schedule && { schedule }),
-    ...(minHoldMs !== undefined && { minHoldMs }),
-    ...(shared && { shared }),
-    ...(lifelineId && { crashGraceMs, lifelineId }),
-  };
-}
-
-function conflictingField(
-  known: { readonly owner: string; readonly domain: Domain },
-  asked: AcquireTerms | undefined,
-  command: CommandOf<'acquire'>,
-): string | undefined {
-  if (known.owner !== '' && known.owner !== command.owner) return 'owner';
-  if (bare(known.domain) !== command.domain) return 'domain';
-  const fields = { ttlMs: 'ttl_ms', holder: 'holder', coolDownMs: 'cool_down_ms', slots: 'slots' } as const;
-  for (const field of ['ttlMs', 'holder', 'coolDownMs', 'slots'] as const) {
-    if (asked !== undefined && asked[field] !== command[field]) return fields[field];
-  }
-  return undefined;
-}
-
-/** A slot's name without its number. */
-function bare(domain: Domain): Domain {
-  return domain.replace(/#.*$/, '') as Domain;
 }

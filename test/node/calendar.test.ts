@@ -56,6 +56,6 @@ it.each([
   ['0 0 * * *', 'Mars/Olympus', 'Invalid time zone specified: Mars/Olympus'],
 ])('%s in %s has a problem', (cron, timeZone, text) => {
   expect(createCalendar().nextAfter(cron, timeZone, Date.parse('2027-01-01'))).toEqual({
-    problem: expect.stringContaining(text),
+    problem: expect.stringContaining(text) as string,
   });
 });

@@ -36,7 +36,7 @@ async function withSchedule(schedule = DAILY) {
     ask,
     request,
     /** Returns the grant, or undefined if no run opens within the wait. */
-    async take(more?: Partial<AcquireCall>) {
+    take: async (more?: Partial<AcquireCall>) => {
       const outcome = await acquire(cluster, node, request(more));
       return outcome.type === 'granted' ? outcome.lease : undefined;
     },
@@ -44,12 +44,12 @@ async function withSchedule(schedule = DAILY) {
       ask({ type: 'release', lease: refOf(lease ?? expect.fail('no grant')), outcome: 'succeeded' }),
     change: (action: ScheduleAction, dueAtUnixMs = 0) =>
       ask({ type: 'changeSchedule', domain: JOB, action, note: 'a holiday', dueAtUnixMs }),
-    async view() {
+    view: async () => {
       const answer = await ask({ type: 'listSchedules', prefix: 'jobs/', after: '' });
       return answer.type === 'listSchedules' ? answer.schedules[0] : undefined;
     },
     problems: () => scheduleProblems(cluster.replica(leader).context).map(({ limit }) => limit),
-    async setClocks(days: number) {
+    setClocks: async (days: number) => {
       for (const each of cluster.nodes.values()) each.wallOffsetMs = days * DAY_MS;
       await cluster.run(500);
     },
@@ -66,7 +66,7 @@ it('a new schedule begins with its next due time, and is late while no replica t
   expect(await view()).toMatchObject({
     state: 'due',
     late: true,
-    explanation: expect.stringContaining('No replica waits'),
+    explanation: expect.stringContaining('No replica waits') as string,
   });
   expect(problems()).toEqual(['late']);
   const lease = await take();
@@ -162,7 +162,10 @@ it('an operator skips only the run that the call names, and none that is held', 
 it('a domain is granted without its schedule only after a deletion, which waits for the replicas to stop', async () => {
   const { view, change, request, cluster, node } = await withSchedule();
   const refusal = failureOf(await cluster.answered(cluster.call(node, acquireOf(JOB))));
-  expect(refusal).toMatchObject({ reason: 'INVALID_REQUEST', message: expect.stringContaining('has a schedule') });
+  expect(refusal).toMatchObject({
+    reason: 'INVALID_REQUEST',
+    message: expect.stringContaining('has a schedule') as string,
+  });
   const waiting = cluster.call(node, request());
   await cluster.run(50);
   expect(await change('delete')).toMatchObject({ outcome: 'in_use' });
@@ -177,7 +180,7 @@ it('a schedule that can never be due is rejected with its cause, and changes not
   const call = request({ schedule: { ...DAILY, cron: '0 0 31 4 *' } });
   expect(failureOf(await cluster.answered(cluster.call(node, call)))).toMatchObject({
     reason: 'INVALID_REQUEST',
-    message: expect.stringContaining('no future date matches it'),
+    message: expect.stringContaining('no future date matches it') as string,
   });
   expect((await view())?.spec).toEqual(DAILY);
 });

@@ -115,7 +115,7 @@ async function attempt(
     if (onError !== undefined) onError(error, run);
     else
       warn(
-        `${name} has failed, and the run will be repeated: ${(isError(error) && error.stack) || errorMessage(error)}`,
+        `${name} has failed, and the run will be repeated: ${(isError(error) ? error.stack : undefined) ?? errorMessage(error)}`,
       );
   } finally {
     await lease.release();

@@ -48,9 +48,11 @@ it('every period is settled exactly once', async ({ skip }) => {
   const start = ([program = '', ...args]: readonly string[]) =>
     new Child(program, [...args, String(PERIOD_MS)], { env });
   let replicas = commands.map(start);
-  const killReplicas = () => Promise.all(replicas.map((replica) => replica.kill()));
-  onTestFinished(async () => void (await killReplicas()));
-  const paid = async () => Number((await pool.query('select count(*) from payment')).rows[0].count);
+  const killReplicas = async () => {
+    await Promise.all(replicas.map((replica) => replica.kill()));
+  };
+  onTestFinished(killReplicas);
+  const paid = async () => (await pool.query('select from payment')).rows.length;
   const morePayments = async (count: number) => {
     const goal = (await paid()) + count;
     await until('more payments', async () => (await paid()) >= goal, {

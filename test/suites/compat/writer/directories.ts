@@ -186,7 +186,7 @@ export async function writeDirectories(build: Build, folder: string): Promise<Cl
   );
   const { semaphores } = await api.call('ListSemaphores');
   const schedules = (await api.call('ListSchedules')).schedules.map(
-    ({ explanation: _, late: __, ...lasting }) => lasting,
+    ({ explanation: _explanation, late: _late, ...lasting }) => lasting,
   );
   const { tenures } = await api.call('GetHistory', { domain: 'tail/released' });
   const [failedTenure] = tenures;

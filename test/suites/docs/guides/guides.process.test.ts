@@ -9,21 +9,24 @@ import { until } from '../../../support/until.js';
 import { scratchDatabase } from '../../../cli/drill/database.js';
 import { Child } from '../../../support/processes/child.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
-import { ENVIRONMENT } from '../../../support/processes/package.js';
+import { ENVIRONMENT, fencepost } from '../../../support/processes/package.js';
 import { editionsOf, TODAY } from '../../compat/editions.js';
 import { PROGRAMS } from './programs.js';
 import { runOf } from '../../../support/gate.js';
 
 const TABLES = `create table ledger as select 0 as balance;
+  create table settlements (due_at timestamptz primary key);
   create table orders as select 7 as id, 'paid' as status;
   create table invoices as select 'billing/shards#' || n as domain, false as paid from generate_series(0, 7) n`;
 const PROTECT = `select fencing.protect('ledger', 'books', mode => 'enforce'),
+  fencing.protect('settlements', 'jobs/settle', mode => 'enforce'),
   fencing.protect('invoices', domain_column => 'domain', mode => 'enforce')`;
 
 interface Stage {
   /** Starts the snippet. Its variable `lease` is on `domain`, or on an unused one. */
   readonly start: (domain?: string) => Child;
   readonly client: Client;
+  readonly command: (...words: string[]) => Child;
   readonly select: (query: string) => Promise<unknown[]>;
 }
 type Check = (stage: Stage) => Promise<void>;
@@ -57,6 +60,17 @@ const runsOnce: Check = async ({ start }) => {
   expect([await outputOf(start()), await outputOf(start())]).toEqual(['reporting\n', '']);
 };
 
+const settlesARun: Check = async ({ start, client, command, select }) => {
+  await using child = start();
+  const more = (): string => child.output;
+  await until('a waiter', async () => (await client.get('jobs/settle')).queueLength === 1, { more });
+  await command('schedule', 'trigger', 'jobs/settle').success();
+  const times = () =>
+    select("select to_char(due_at at time zone 'Europe/Berlin', 'HH24:MI:SS') as time from settlements");
+  await until('a settlement', async () => (await times()).length > 0, { more });
+  expect(await times()).toEqual([{ time: '00:00:00' }]);
+};
+
 const worksBesideOthers: Check = async ({ start, client }) => {
   await client.acquire('gpu', { slots: 4 });
   await client.acquire('model', { shared: true });
@@ -88,6 +102,7 @@ const GUIDES: Readonly<Record<string, readonly Check[]>> = {
   sql: [pays(10), pays(20, '1\n')],
   services: [pays(30)],
   elections: [leadsAgainAfterALoss, runsOnce],
+  schedules: [settlesARun],
   semaphores: [worksBesideOthers],
   watch: [reportsAGrant],
   groups: [paysAllShards],
@@ -138,7 +153,7 @@ async function checkSnippets(run: Run, context: TestContext): Promise<void> {
   for (const [at, check] of Object.values(guidesIn(run.language)).flat().entries()) {
     const start: Stage['start'] = (domain = randomUUID()) =>
       new Child(program, [...words, String(at), domain], { cwd, env });
-    await check({ start, client, select });
+    await check({ start, client, select, command: (...command) => fencepost(command, { env }) });
   }
 }
 

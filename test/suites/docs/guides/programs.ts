@@ -65,7 +65,7 @@ func main() {
 const java: Build = async (snippets, { home }) => {
   const source = `import dev.fencepost.*;
 import dev.fencepost.jdbc.*;
-import java.time.Duration;
+import java.time.*;
 class Guides {
   static Lease lease;
   public static void main(String[] args) throws Exception {

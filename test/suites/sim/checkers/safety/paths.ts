@@ -85,6 +85,8 @@ export class PathCounter implements Observer {
       case 'endCoolDown':
       case 'limits':
       case 'changeSemaphore':
+      case 'changeSchedule':
+      case 'stepSchedules':
     }
   }
 

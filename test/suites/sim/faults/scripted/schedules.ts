@@ -177,7 +177,15 @@ async function deploy(stage: Stage, leader: SimMember): Promise<void> {
   // With a backlog, the old schedule's runs must survive the change.
   const hasBacklog = chance(random, 500);
   if (hasBacklog) old.stop();
-  else job.start({ everyMs: newMs });
+  else {
+    job.start({ everyMs: newMs });
+    // Between its release and its next acquire, the old replica names no schedule.
+    await stage.step(leader, ({ context }) => context.lease.leases.has(DOMAIN));
+    await stage.step(leader, ({ context }) => !context.lease.leases.has(DOMAIN));
+    old.halt('stopped');
+    await stage.wait(between(random, 100, 500));
+    old.resume('stopped');
+  }
   await stage.wait(between(random, 2.5, 3.5) * oldMs);
   const changedUnixMs = job.unixMs;
   if (hasBacklog) job.start({ everyMs: newMs });
