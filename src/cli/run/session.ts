@@ -17,7 +17,7 @@ import { printFailure } from '../output/failure.js';
 import { printable } from '../output/printable.js';
 import { inheritedDescriptors } from '../supervise/descriptors.js';
 import { findProgramError } from '../supervise/find-program.js';
-import { Signals } from '../supervise/signals.js';
+import { asksToReload, Signals } from '../supervise/signals.js';
 import { type Outcome, supervise } from '../supervise/supervise.js';
 import { readTerminal, type Terminal } from '../supervise/terminal.js';
 import { Watchdog } from '../../watchdog/watchdog.js';
@@ -138,7 +138,8 @@ export class Session {
    * The first may be the Ctrl-C that has just ended the command, because Node can report that exit before the signal.
    */
   onSignal(skip?: () => void): void {
-    this.#signals.interrupt(() => {
+    this.#signals.interrupt((signal) => {
+      if (this.#options.isScheduled === true && asksToReload(signal, this.#terminal)) return;
       this.#interrupted.abort();
       if (this.#signals.repeated) skip?.();
     });

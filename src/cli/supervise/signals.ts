@@ -13,6 +13,11 @@ const STOPPING: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGQUIT'];
 /** The signals by which this process may end. SIGQUIT would dump its core, and SIGUSR1 belongs to Node's debugger. */
 const FATAL: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
+/** Whether `signal` asks a program to reload. Under a terminal, SIGHUP is a hang-up. */
+export function asksToReload(signal: NodeJS.Signals, { controlling }: Terminal): boolean {
+  return !STOPPING.includes(signal) && !(signal === 'SIGHUP' && controlling);
+}
+
 type Handler = (signal: NodeJS.Signals) => void;
 
 /** Routes the signals of this process to the current phase: the wait for the lease, the command, or the release. */

@@ -45,6 +45,8 @@ async function read(): Promise<ScheduleView | undefined> {
 async function triggered(script: string): Promise<Child> {
   const replica = start('run', domain, ...RARELY, '--', 'sh', '-c', script);
   await until('the replica to wait', async () => (await read())?.replicas === 1);
+  // Between two runs, there is no program that could reload.
+  replica.signal('SIGHUP');
   expect(await start('trigger', domain).exited).toBe(0);
   return replica;
 }
