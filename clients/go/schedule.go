@@ -98,7 +98,8 @@ func (o ScheduleOptions) attempt(ctx context.Context, lease *Lease, job func(con
 	interruption, _ := runAndRelease(lease.workContext(ctx), []*Lease{lease}, func(ctx context.Context) error {
 		err := job(ctx, lease, run)
 		switch end := lease.Err(); {
-		case isFailure(ctx, err):
+		case isFailure(ctx, err), err != nil && end == nil:
+			// Under a held lease, only a listener can have ended the context.
 			failure = err
 		case end == ErrReleased:
 			failure = errReleasedByJob

@@ -246,6 +246,7 @@ class Holding:
 def recording_work(holdings: Sequence[Holding]) -> Iterator[None]:
     """Records the end of one run of the work under `holdings`, for their releases."""
     for holding in holdings:
+        holding.reported_failure = None
         holding.record_work(None)
     try:
         yield
