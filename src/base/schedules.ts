@@ -109,6 +109,8 @@ export interface ListSchedulesCall {
   readonly prefix: string;
   /** The last domain of the previous page; '' for the first page. */
   readonly after: string;
+  /** Whether only the domain `prefix` itself matches. */
+  readonly exact?: true;
 }
 /** The response to a ListSchedules: schedules in the byte order of their domains. */
 export interface ListSchedulesAnswer {

@@ -29,7 +29,9 @@ export function stepSchedules(state: State, command: CommandOf<'stepSchedules'>,
 
 /** The leader changes the terms only when the earlier ones have no run left, so those can be forgotten. */
 function withTerms(schedule: Schedule, terms: ScheduleSpec, atUnixMs: number): Schedule {
-  const doneUntilUnixMs = Math.max(schedule.doneUntilUnixMs, schedule.earlier?.untilUnixMs ?? 0);
+  const finishedUnixMs = Math.max(schedule.doneUntilUnixMs, schedule.earlier?.untilUnixMs ?? 0);
+  // A run that was triggered or skipped ahead of its time must not swallow the runs of the new terms before it.
+  const doneUntilUnixMs = Math.min(finishedUnixMs, Math.max(atUnixMs, schedule.steppedAtUnixMs));
   return { ...schedule, terms, doneUntilUnixMs, earlier: { terms: schedule.terms, untilUnixMs: atUnixMs } };
 }
 

@@ -70,8 +70,8 @@ class Schedule implements Disposable {
   }
 
   async read(): Promise<ScheduleView | undefined> {
-    const { schedules } = await this.#call({ type: 'listSchedules', prefix: this.domain, after: '' });
-    return schedules.find(({ domain }) => domain === this.domain);
+    const { schedules } = await this.#call({ type: 'listSchedules', prefix: this.domain, after: '', exact: true });
+    return schedules[0];
   }
 
   trigger() {

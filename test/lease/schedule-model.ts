@@ -28,7 +28,8 @@ export function afterAttempt(schedule: Schedule, by: string, failure: string | u
 
 export function afterStep(schedule: Schedule, { terms, dueAtUnixMs = 0 }: ScheduleStep, atUnixMs: number): Schedule {
   if (terms === undefined) return { ...schedule, dueAtUnixMs, isOpen: true, steppedAtUnixMs: atUnixMs };
-  const doneUntilUnixMs = Math.max(schedule.doneUntilUnixMs, schedule.earlier?.untilUnixMs ?? 0);
+  const reached = Math.max(atUnixMs, schedule.steppedAtUnixMs);
+  const doneUntilUnixMs = Math.min(reached, Math.max(schedule.doneUntilUnixMs, schedule.earlier?.untilUnixMs ?? 0));
   return { ...schedule, terms, doneUntilUnixMs, earlier: { terms: schedule.terms, untilUnixMs: atUnixMs } };
 }
 

@@ -143,6 +143,35 @@ it('a triggered run keeps its due time, and does not run again then', async () =
   expect(await take()).toBeUndefined();
 });
 
+it('a run that was triggered early takes no runs from the schedule that replaces its own', async () => {
+  const { take, succeed, change, view, cluster, node, request } = await withSchedule();
+  const hourly = { ...DAILY, cron: '0 * * * *' };
+  await change('trigger');
+  await succeed(await take({ schedule: hourly }));
+  cluster.call(node, request({ schedule: hourly, waitMs: 5_000 }));
+  await cluster.run(500);
+  expect(await view()).toMatchObject({ spec: hourly, nextDueAtUnixMs: START_UNIX_MS + DAY_MS / 24 });
+});
+
+it('one fast clock opens no run while the third node is down', async () => {
+  const { take, cluster, node } = await withSchedule();
+  const leader = await cluster.untilLeader();
+  cluster.kill(others(cluster, leader).find((other) => other !== node) ?? '');
+  await cluster.run(15_000);
+  (cluster.nodes.get(leader) ?? expect.fail('no leader')).wallOffsetMs = 20 * DAY_MS;
+  await cluster.run(500);
+  expect(await take()).toBeUndefined();
+});
+
+it('an exact read returns no schedule of a longer name, which its role may not cover', async () => {
+  const { ask } = await withSchedule();
+  const read = (prefix: string) => ask({ type: 'listSchedules', prefix, after: '', exact: true });
+  expect([await read(JOB), await read('jobs/set')]).toMatchObject([
+    { schedules: [{ domain: JOB }] },
+    { schedules: [] },
+  ]);
+});
+
 it('an operator skips only the run that the call names, and none that is held', async () => {
   const { view, setClocks, take, change, cluster } = await withSchedule();
   await setClocks(2);

@@ -18,9 +18,8 @@ export async function readSchedules(cluster: Cluster, prefix: string): Promise<S
 
 /** Returns the schedule of `domain`, or undefined if it has none. */
 export async function readSchedule(cluster: Cluster, domain: string): Promise<ScheduleView | undefined> {
-  // A name sorts before all longer names that start with it, so the first page is enough.
-  const { answer } = await cluster.call({ type: 'listSchedules', prefix: domain, after: '' });
-  return answer.schedules.find((schedule) => schedule.domain === domain);
+  const { answer } = await cluster.call({ type: 'listSchedules', prefix: domain, after: '', exact: true });
+  return answer.schedules[0];
 }
 
 /** Works like {@link readSchedule}, for a command whose result is complete without it. A failure gives undefined. */

@@ -579,6 +579,7 @@ export interface Schedule {
 export interface ListSchedulesRequest {
   readonly prefix?: string;
   readonly pageToken?: string;
+  readonly exact?: boolean;
 }
 
 export interface ListSchedulesResponse {

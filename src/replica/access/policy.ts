@@ -132,8 +132,9 @@ export function missingRole(roles: Roles, action: Action): MissingRole | undefin
       return roles.backup && action.domain === BACKUP_DOMAIN ? undefined : missingReader(roles, action.domain);
     case 'list':
     case 'listSemaphores':
-    case 'listSchedules':
       return missingReaderOfAll(roles, action.prefix);
+    case 'listSchedules':
+      return action.exact ? missingReader(roles, action.prefix) : missingReaderOfAll(roles, action.prefix);
     case 'watch':
       return missingReader(roles, action.prefix);
     case 'getHistory':

@@ -141,7 +141,8 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
   const { call } = request;
   const owner = ownerOf(request);
   noteSignOfLife(context, leadership, request);
-  const tooEarly = versionProblem(call, nextEntryVersion(context));
+  // A dashboard keeps listing schedules while an upgrade holds the version, and errors would raise an alert.
+  const tooEarly = call.type === 'listSchedules' ? undefined : versionProblem(call, nextEntryVersion(context));
   if (tooEarly !== undefined) {
     reject(context, request, 'NODE_BEHIND', tooEarly);
     return;

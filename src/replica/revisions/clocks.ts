@@ -62,20 +62,23 @@ export function majorityClock(context: Context, { revisions }: Leadership): Majo
 
 /**
  * Returns this leader's wall clock, unless a majority of the voters contradicts it. It then returns their nearest time. A
- * voter without a recent reading contradicts nothing.
+ * voter without a recent reading sides with the slower clocks, because an early run cannot be undone and a late one follows.
  */
 export function uncontradictedUnixMs(context: Context, { revisions }: Leadership): number {
   const { unixMs, nowMs } = context.time;
+  const self = keyOf(context.options.self);
   const offsetOf = (voter: MemberKey): number => {
+    if (voter === self) return 0;
     const reading = revisions.clocks.get(voter);
-    if (reading === undefined || nowMs - reading.at > RECENT_READING_MS) return 0;
+    if (reading === undefined || nowMs - reading.at > RECENT_READING_MS) return -Infinity;
     return reading.unixMs + (nowMs - reading.at) - unixMs;
   };
   const voterSets = voterSetsOf(currentConfiguration(context));
   const aheadMs = quorumValue(voterSets, offsetOf);
   const behindMs = quorumValue(voterSets, (voter) => -offsetOf(voter));
   if (aheadMs > CONTRADICTION_MS) return Math.round(unixMs + aheadMs);
-  return Math.max(1, Math.round(behindMs > CONTRADICTION_MS ? unixMs - behindMs : unixMs));
+  const isContradicted = behindMs > CONTRADICTION_MS && behindMs < Infinity;
+  return Math.max(1, Math.round(isContradicted ? unixMs - behindMs : unixMs));
 }
 
 /** Returns how far a majority of the clocks was set forward since the last Advance; -Infinity before the first one. */

@@ -60,6 +60,8 @@ function wantedTerms({ lease, calendar }: Context, schedule: Schedule, unixMs: n
   const queue = queueOf(lease, domain);
   if (sameSpec(attemptOf(lease, domain)?.schedule, terms) || queue.some((waiter) => sameSpec(waiter.schedule, terms)))
     return undefined;
+  // The success of a triggered run would also finish the runs of the new terms before its due time.
+  if (schedule.dueAtUnixMs > unixMs) return undefined;
   const due = oldestRun(calendar, schedule);
   // A schedule remembers one change, and a wrong clock must not date it.
   if (typeof due === 'number' && (due <= (earlier?.untilUnixMs ?? 0) || isSuspended(schedule, due, unixMs)))

@@ -7,7 +7,7 @@ import { termsCharacters } from '../../lease/size.js';
 import type { Applied, Schedule } from '../../lease/types.js';
 import { itemBytes } from '../batches.js';
 import { proposeInternal } from '../leader/propose.js';
-import { uncontradictedUnixMs } from '../revisions/clocks.js';
+import { majorityClock, uncontradictedUnixMs } from '../revisions/clocks.js';
 import { type Context, EVERY_TICK, type Leadership } from '../state.js';
 import { dropDue, nextDueAt, setDue, takeDue } from '../timer-wheel.js';
 import { offer } from '../waiters/queue.js';
@@ -32,7 +32,8 @@ interface Step {
 
 export function tick(context: Context, leadership: Leadership): void {
   const { schedules } = context.lease;
-  if (schedules.size === 0) return;
+  // A new leader may have a wrong clock, and learns that from the first heartbeat replies.
+  if (schedules.size === 0 || !majorityClock(context, leadership).reported) return;
   const { nowMs } = context.time;
   const unixMs = uncontradictedUnixMs(context, leadership);
   const due = takeDue(leadership.schedules.due, nowMs, PLANS_PER_TICK);

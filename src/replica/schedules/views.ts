@@ -1,4 +1,5 @@
 /** Describes the schedules for operators. Only a leader has the clock and the timers for that. */
+import type { Domain } from '../../base/ids.js';
 import type { LimitCheckView } from '../../base/missed-work.js';
 import { roughDuration } from '../../base/rough-duration.js';
 import {
@@ -28,11 +29,11 @@ const MAX_PROBLEMS = 100;
 export function schedulesResponse(
   context: Context,
   leadership: Leadership,
-  { prefix, after }: ListSchedulesCall,
+  { prefix, after, exact }: ListSchedulesCall,
 ): ListSchedulesAnswer {
   const { schedules, scheduleNames } = context.lease;
   const unixMs = uncontradictedUnixMs(context, leadership);
-  const found = namesFrom(scheduleNames.sorted(), prefix, after, PAGE_SIZE + 1);
+  const found = exact ? [prefix as Domain] : namesFrom(scheduleNames.sorted(), prefix, after, PAGE_SIZE + 1);
   const page = found.slice(0, PAGE_SIZE).flatMap((domain) => schedules.get(domain) ?? []);
   return {
     type: 'listSchedules',

@@ -1237,6 +1237,11 @@ export const OPENAPI: object = {
         properties: {
           prefix: { description: 'A prefix, compared as bytes. Empty matches all schedules.', type: 'string' },
           pageToken: { description: "The previous page's next_page_token. Empty for the first page.", type: 'string' },
+          exact: {
+            description:
+              'If set, only the schedule of the domain `prefix` is returned. A role for that one domain is then enough.',
+            type: 'boolean',
+          },
         },
         additionalProperties: false,
       },

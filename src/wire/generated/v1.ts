@@ -4463,6 +4463,7 @@ function writeSchedule(to: FieldWriter, message: runtime.Init<Schedule>): void {
 export interface ListSchedulesRequest {
   readonly prefix: string;
   readonly pageToken: string;
+  readonly exact: boolean;
 }
 
 export const ListSchedulesRequest: runtime.MessageType<ListSchedulesRequest> = {
@@ -4470,6 +4471,7 @@ export const ListSchedulesRequest: runtime.MessageType<ListSchedulesRequest> = {
   fields: [
     { id: 1, name: 'prefix', protoName: 'prefix', kind: 'string' },
     { id: 2, name: 'pageToken', protoName: 'page_token', kind: 'string' },
+    { id: 3, name: 'exact', protoName: 'exact', kind: 'bool' },
   ],
   read: readListSchedulesRequest,
   write: writeListSchedulesRequest,
@@ -4478,6 +4480,7 @@ export const ListSchedulesRequest: runtime.MessageType<ListSchedulesRequest> = {
 function readListSchedulesRequest(from: FieldReader, outer: number): ListSchedulesRequest {
   let $prefix: string = '';
   let $pageToken: string = '';
+  let $exact: boolean = false;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -4487,17 +4490,21 @@ function readListSchedulesRequest(from: FieldReader, outer: number): ListSchedul
       case 2:
         $pageToken = from.string();
         break;
+      case 3:
+        $exact = from.bool();
+        break;
       default:
         from.skipType(tag & 7);
     }
   }
   from.leave(outer);
-  return { prefix: $prefix, pageToken: $pageToken };
+  return { prefix: $prefix, pageToken: $pageToken, exact: $exact };
 }
 
 function writeListSchedulesRequest(to: FieldWriter, message: runtime.Init<ListSchedulesRequest>): void {
   if (message.prefix !== undefined && message.prefix !== '') to.string(1, message.prefix);
   if (message.pageToken !== undefined && message.pageToken !== '') to.string(2, message.pageToken);
+  if (message.exact !== undefined && message.exact !== false) to.bool(3, message.exact);
 }
 
 export interface ListSchedulesResponse {

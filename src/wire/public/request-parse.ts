@@ -118,6 +118,7 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
     case 'changeSchedule':
       return changeSchedule(request.message, problems);
     case 'listSchedules':
+      return { type: request.type, ...page(request.message, problems), ...(request.message.exact && { exact: true }) };
     case 'listSemaphores':
       return { type: request.type, ...page(request.message, problems) };
     case 'changeMembers': {

@@ -37,7 +37,8 @@ const FAILING: ScheduleView = {
 function cluster(outcome: ScheduleOutcome | FencepostError = 'done', version = SCHEDULE_VERSION): Replies {
   return (call) => {
     if (call.type === 'listSchedules') {
-      const left = [IDLE, FAILING].filter(({ domain }) => domain.startsWith(call.prefix) && domain > call.after);
+      const matches = (domain: string) => (call.exact ? domain === call.prefix : domain.startsWith(call.prefix));
+      const left = [IDLE, FAILING].filter(({ domain }) => matches(domain) && domain > call.after);
       return { type: call.type, schedules: left.slice(0, 1), next: left.length > 1 ? IDLE.domain : '' };
     }
     if (call.type === 'get') return domainAnswer(call.domain);

@@ -167,6 +167,9 @@ describe.each(['tokens', 'certificates'])('with %s', (kind) => {
       const history = { ...CALLS.getHistory, domain: '', prefix };
       await note(`history of "${prefix}"`, send(unary, history), who);
     }
+    const schedule = { type: 'listSchedules', prefix: 'orders', after: '', exact: true } as const;
+    await note('schedule of "orders"', send(unary, schedule), OPERATORS);
+    await note('schedule of a domain', send(unary, { ...schedule, prefix: domain }), READERS);
     return { got, expected };
   }
 

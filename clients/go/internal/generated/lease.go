@@ -829,6 +829,7 @@ type Schedule struct {
 type ListSchedulesRequest struct {
 	Prefix    string `json:"prefix,omitempty"`
 	PageToken string `json:"pageToken,omitempty"`
+	Exact     bool   `json:"exact,omitempty"`
 }
 
 type ListSchedulesResponse struct {

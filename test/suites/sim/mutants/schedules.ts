@@ -56,8 +56,8 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
     ...COMMON,
     name: 'leader-clock-uncontradicted',
     file: 'src/replica/revisions/clocks.ts',
-    text: 'behindMs > CONTRADICTION_MS ? unixMs - behindMs : unixMs',
-    replacement: 'behindMs > CONTRADICTION_MS ? unixMs : unixMs',
+    text: 'isContradicted ? unixMs - behindMs : unixMs',
+    replacement: 'isContradicted ? unixMs : unixMs',
     rule: 'A leader whose clock is ahead of the majority opens no run early.',
   },
   {
@@ -83,6 +83,14 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
     text: 'offsetMs - (schedules.offsetMs ?? Infinity)) > MAX_CLOCK_SHIFT_MS',
     replacement: 'offsetMs - (schedules.offsetMs ?? Infinity)) > 1e12 * MAX_CLOCK_SHIFT_MS',
     rule: 'A schedule continues when the clocks are corrected.',
+  },
+  {
+    ...COMMON,
+    name: 'dead-voter-confirms-the-clock',
+    file: 'src/replica/revisions/clocks.ts',
+    text: 'RECENT_READING_MS) return -Infinity;',
+    replacement: 'RECENT_READING_MS) return 0;',
+    rule: 'A voter that is down does not confirm a fast clock.',
   },
   {
     ...COMMON,

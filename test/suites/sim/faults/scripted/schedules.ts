@@ -25,6 +25,7 @@ const overrides: NonNullable<Scenario['overrides']> = ({ clients }) => ({
 export const SCHEDULE_SCENARIOS: readonly Scenario[] = [
   { name: 'a schedule beside crashes', weight: 10, overrides, run: surviveCrashes },
   { name: 'a schedule beside a wrong leader clock', overrides, run: outvoteLeaderClock },
+  { name: 'a schedule beside a fast clock and a dead node', overrides, run: outvoteFastClock },
   { name: 'a schedule beside wrong clocks everywhere', overrides, run: outlastWrongClocks },
   { name: 'a schedule runs only the latest', overrides, run: runLatest },
   { name: 'a schedule changes in a deployment', overrides, run: deploy },
@@ -131,6 +132,24 @@ async function outvoteLeaderClock(stage: Stage, leader: SimMember): Promise<void
   await job.expectCatchUp();
   job.checkCalls();
   world.correctClocks();
+}
+
+/** A bare majority is left, so the right clocks are no majority. */
+async function outvoteFastClock(stage: Stage, leader: SimMember): Promise<void> {
+  const { world } = stage;
+  const job = new Job(stage, leader);
+  job.start();
+  await job.expectCatchUp();
+  const followers = world.members.filter((member) => member !== leader);
+  const down = followers.slice(0, Math.floor(followers.length / 2));
+  for (const member of down) member.kill(POWER_LOSS);
+  await stage.wait(12 * PERIOD_MS);
+  leader.machine.jumpWall(3_600_000);
+  await stage.wait(3 * PERIOD_MS);
+  await job.expectCatchUp();
+  job.checkCalls();
+  world.correctClocks();
+  for (const member of down) member.start();
 }
 
 async function outlastWrongClocks(stage: Stage, leader: SimMember): Promise<void> {
