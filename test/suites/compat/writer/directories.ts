@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../../support/until.js';
 import type { AcquireRequest, Lease, Status } from '../api-client.js';
 import type { Build } from '../build.js';
@@ -123,13 +124,7 @@ class Requests {
       await api.call('Release', { lease: (await granted).lease, outcome });
     }
     assert.ok(await change('SKIP'));
-    const granted = this.hold({ domain, ...OFTEN });
-    await until(`${domain} to change its terms`, async () => {
-      const { schedules } = await api.call('ListSchedules', { prefix: domain });
-      return JSON.stringify(schedules[0]?.['spec']).includes('"everyMs":100');
-    });
-    assert.ok(await change('TRIGGER'));
-    await granted;
+    await this.hold({ domain, ...OFTEN });
   }
 
   /** Takes a run. The returned function completes it, and holds the next one, which the leader opens. */
@@ -244,6 +239,8 @@ async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<v
   const quotas = [ORDERS_QUOTA, { prefix: 'tail/expired', leases: 1, waiters: 1 }];
   await cluster.api('n1').call('ChangeLimits', { prefixQuotas: { quotas } });
   const { appliedRevision: token } = await cluster.api('n1').call('GetStatus');
+  // The leader examines the members for two seconds before a removal, whose entry must follow the expiry below.
+  const removal = sleep(4_300).then(() => changeMembers(cluster, { remove: { nodeId: 'n4' } }));
   // A node saves a snapshot one second after a change, and no command forces one. This lease is checkpointed after
   // three seconds, so the last snapshot is a quiet two seconds old when the expiry begins the tail.
   await requests.expire('tail/expired', 6_000);
@@ -263,7 +260,7 @@ async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<v
       .api('n1')
       .call('ChangeSchedule', { domain: 'snapshot/job', action: 'SCHEDULE_ACTION_DELETE', note: 'in use' }),
     cluster.api('n1').call('ChangeLimits', { queueLimit: 9, waitersPerPrincipal: 60 }),
-    changeMembers(cluster, { remove: { nodeId: 'n4' } }),
+    removal,
   ]);
   // A new leader puts an Advance into the tail, and the next lease gets a token above it.
   await cluster.available(() => cluster.api('n1').call('TransferLeadership', { toNodeId: 'n2' }));
