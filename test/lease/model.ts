@@ -25,7 +25,7 @@ import type {
 import type { Loaded } from '../../src/replica/types.js';
 import { BASE, contents } from './kit.js';
 import { bare, conflictingField, numbered, optionsOf } from './request-model.js';
-import { afterAttempt, afterChange, afterStep, newSchedule, outcomeOf } from './schedule-model.js';
+import { changeSchedule, createSchedule, endAttempt, stepSchedules } from './schedule-model.js';
 
 type Reason = FinishedRequest['reason'];
 /** Anything that a quota counts. */
@@ -128,9 +128,9 @@ export class LeaseModel {
       case 'changeSemaphore':
         return this.changeSemaphore(command);
       case 'changeSchedule':
-        return this.changeSchedule(command);
+        return changeSchedule(this, command);
       case 'stepSchedules':
-        this.stepSchedules(command);
+        stepSchedules(this, command);
         return DONE;
       case 'expire':
         this.expire(command);
@@ -216,7 +216,7 @@ export class LeaseModel {
     if (rejection !== undefined) return rejection;
     if (this.createsSemaphore(command)) this.createSemaphore(command);
     if (command.schedule !== undefined && this.scheduleOf(name) === undefined)
-      this.store(newSchedule(command, command.schedule));
+      createSchedule(this, command, command.schedule);
     const waiter: Waiter = {
       ...{ domain: name, requestId, holder, metadata, ttlMs, coolDownMs, slots, waitMs, owner, principal },
       ...{ queuedAt: this.revision, queuedAtUnixMs: command.atUnixMs },
@@ -251,7 +251,7 @@ export class LeaseModel {
     }
     if (lease !== undefined) {
       this.end(lease, 'released');
-      this.endAttempt(lease, command.succeeded ? undefined : (command.note ?? 'abandoned'), command.atUnixMs);
+      endAttempt(this, lease, command.succeeded ? undefined : (command.note ?? 'abandoned'), command.atUnixMs);
       const holdLeftMs = (lease.minHoldMs ?? 0) - (command.heldMs ?? 0);
       if (holdLeftMs > 0) this.close(lease, holdLeftMs);
       this.handOff([bare(lease.domain)], [command], command.atUnixMs);
@@ -266,7 +266,7 @@ export class LeaseModel {
     if (leases.length > 0) for (const lease of leases) this.end(lease, 'force_released', command.by, command.note);
     else if (closed !== undefined) this.coolDowns = this.coolDowns.filter((one) => one !== closed);
     else return { type: 'forceReleased', released: false, currentToken: this.current(domain) };
-    for (const lease of leases) this.endAttempt(lease, 'force-released', command.atUnixMs);
+    for (const lease of leases) endAttempt(this, lease, 'force-released', command.atUnixMs);
     this.handOff([bare(domain)], [command], command.atUnixMs);
     return { type: 'forceReleased', released: true, currentToken: ZERO_REVISION };
   }
@@ -278,7 +278,7 @@ export class LeaseModel {
       if (lease?.version !== key.version) continue;
       if (crashed) this.end(lease, 'expired', CRASH_END.by, CRASH_END.note);
       else this.end(lease, 'expired');
-      this.endAttempt(lease, 'expired', atUnixMs);
+      endAttempt(this, lease, 'expired', atUnixMs);
       const ms = Math.max(lease.coolDownMs, (lease.minHoldMs ?? 0) - (key.heldMs ?? 0));
       if (ms > 0) this.close(lease, ms);
       else freed.push(bare(lease.domain));
@@ -288,47 +288,6 @@ export class LeaseModel {
 
   scheduleOf(name: Domain): Schedule | undefined {
     return this.schedules.find(({ domain }) => domain === name);
-  }
-
-  private store(schedule: Omit<Schedule, 'version'>): void {
-    this.schedules = [
-      ...this.schedules.filter(({ domain }) => domain !== schedule.domain),
-      { ...schedule, version: this.revision },
-    ];
-  }
-
-  private isRunning(name: Domain): boolean {
-    return this.leases.some(({ domain, schedule }) => domain === name && schedule !== undefined);
-  }
-
-  /** `failure` is undefined after a success. */
-  private endAttempt(lease: Lease, failure: string | undefined, atUnixMs: number): void {
-    const schedule = lease.schedule && this.scheduleOf(lease.domain);
-    if (schedule !== undefined) this.store(afterAttempt(schedule, lease.holder, failure, atUnixMs));
-  }
-
-  private stepSchedules({ steps, atUnixMs }: CommandOf<'stepSchedules'>): void {
-    const opened: Domain[] = [];
-    for (const step of steps) {
-      const schedule = this.scheduleOf(step.domain);
-      if (schedule?.version !== step.version || (step.terms === undefined && this.isRunning(step.domain))) continue;
-      this.store(afterStep(schedule, step, atUnixMs));
-      if (step.terms === undefined) opened.push(step.domain);
-    }
-    this.handOff(opened, steps, atUnixMs);
-  }
-
-  private changeSchedule(command: CommandOf<'changeSchedule'>): Result {
-    const { domain, action, dueAtUnixMs } = command;
-    const schedule = this.scheduleOf(domain);
-    const isInUse = this.isRunning(domain) || (action === 'delete' && this.queue(domain).some((one) => one.schedule));
-    const outcome = outcomeOf(schedule, command, isInUse);
-    if (schedule !== undefined && outcome === 'done') {
-      if (action === 'delete') this.schedules = this.schedules.filter((one) => one !== schedule);
-      else this.store(afterChange(schedule, command));
-      if (action === 'trigger') this.handOff([domain], [command], command.atUnixMs);
-    }
-    return { type: 'scheduleChanged', outcome, dueAtUnixMs };
   }
 
   private close({ domain, principal }: Lease, ms: number): void {
@@ -360,7 +319,7 @@ export class LeaseModel {
   }
 
   /** Grants the freed domains to their waiters, except those in any of the skip lists. */
-  private handOff(freed: readonly Domain[], lists: readonly SkipList[], atUnixMs: number): void {
+  handOff(freed: readonly Domain[], lists: readonly SkipList[], atUnixMs: number): void {
     if (this.grantsFrozen) return;
     for (const name of freed) {
       for (const waiter of this.queue(name)) {

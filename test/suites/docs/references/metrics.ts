@@ -26,7 +26,7 @@ const TABLES: Readonly<Record<string, RegExp>> = {
   process: /^process_|^fencepost_(build|event_loop|heap|fsync|disk|history|scrubs|recent)_/,
   health: /^fencepost_(warnings|alarms|state|revision|access|issuers|bearer|certificate)/,
   calls: /_(rpc|connections|response|request)/,
-  leases: /^fencepost_(leases|waiters|grants|lifeline|expiry|memory)/,
+  leases: /^fencepost_(leases|waiters|grants|schedule|lifeline|expiry|memory)/,
   consensus: /_(role|leader|term|cluster_version|voters|member|apply|index|proposals|commit|confirmation)/,
 };
 
