@@ -154,8 +154,8 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     ...REPAIR,
     name: 'removed-node-repaired',
     file: PEERS,
-    text: 'for (const { node, peerAddress } of suspects(context, repair)) {',
-    replacement: 'for (const { node, peerAddress } of [...suspects(context, repair), ...options.addresses]) {',
+    text: 'for (const { node, peerAddress } of suspects(context)) {',
+    replacement: 'for (const { node, peerAddress } of [...suspects(context), ...options.addresses]) {',
     also: [
       {
         file: PEERS,
