@@ -88,11 +88,7 @@ function afterStep(schedule: Schedule, { terms, dueAtUnixMs = 0 }: ScheduleStep,
   return { ...schedule, terms, doneUntilUnixMs, earlier: { terms: schedule.terms, untilUnixMs: atUnixMs } };
 }
 
-function outcomeOf(
-  schedule: Schedule | undefined,
-  { action, dueAtUnixMs }: Change,
-  isInUse: boolean,
-): ScheduleOutcome {
+function outcomeOf(schedule: Schedule | undefined, { action, dueAtUnixMs }: Change, isInUse: boolean): ScheduleOutcome {
   if (schedule === undefined) return 'not_found';
   if (isInUse) return 'in_use';
   if (action === 'delete' || action === 'skip_all') return 'done';

@@ -117,7 +117,8 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
       {
         file: 'src/replica/leader/respond.ts',
         text: "respondToAcquire(context, request, { type: 'granted', lease: grantView(context.lease, now) });",
-        replacement: "respondToAcquire(context, request, { type: 'granted', lease: grantView(context.lease, now ?? lease) });",
+        replacement:
+          "respondToAcquire(context, request, { type: 'granted', lease: grantView(context.lease, now ?? lease) });",
       },
     ],
     rule: 'A grant response reflects the state at the time that it is sent.',

@@ -540,12 +540,14 @@ class Schedule(_message.Message):
     def __init__(self, domain: _Optional[str] = ..., spec: _Optional[_Union[ScheduleSpec, _Mapping]] = ..., state: _Optional[_Union[ScheduleState, str]] = ..., explanation: _Optional[str] = ..., run: _Optional[_Union[Run, _Mapping]] = ..., next_due_at_unix_ms: _Optional[int] = ..., late: _Optional[bool] = ..., replicas: _Optional[int] = ..., last_success: _Optional[_Union[RunEnd, _Mapping]] = ..., last_error: _Optional[_Union[RunEnd, _Mapping]] = ..., last_skip: _Optional[_Union[RunEnd, _Mapping]] = ...) -> None: ...
 
 class ListSchedulesRequest(_message.Message):
-    __slots__ = ("prefix", "page_token")
+    __slots__ = ("prefix", "page_token", "exact")
     PREFIX_FIELD_NUMBER: _ClassVar[int]
     PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    EXACT_FIELD_NUMBER: _ClassVar[int]
     prefix: str
     page_token: str
-    def __init__(self, prefix: _Optional[str] = ..., page_token: _Optional[str] = ...) -> None: ...
+    exact: bool
+    def __init__(self, prefix: _Optional[str] = ..., page_token: _Optional[str] = ..., exact: _Optional[bool] = ...) -> None: ...
 
 class ListSchedulesResponse(_message.Message):
     __slots__ = ("schedules", "next_page_token")
