@@ -53,6 +53,17 @@ def test_only_a_real_success_is_reported_even_after_an_abort(node, scripted, sus
     assert (outcome(node), seen) == (expected, errors)
 
 
+def test_a_close_in_the_thread_of_the_job_lets_it_finish(node, scripted):
+    def job(lease, _):
+        scripted.close()
+        lease.check()
+
+    scripted.schedule("a", job, every=60)
+    assert outcome(node) == pb.WORK_OUTCOME_SUCCEEDED
+    with pytest.raises(fencepost.ClosedError):
+        scripted.acquire("a")
+
+
 def test_a_grant_without_a_run_is_withdrawn_and_the_wait_continues(node, scripted, caplog):
     abort = threading.Event()
     node.script["Acquire"] = lambda request, _: granted(request, run=RUN if len(node.ids("Acquire")) > 1 else None)

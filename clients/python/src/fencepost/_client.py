@@ -22,7 +22,7 @@ from ._options import (
     lease_request,
     schedule_request,
 )
-from ._schedule import Replica, stop_schedules
+from ._schedule import Replica, postpone_close, stop_schedules
 from ._several import acquire_all
 from ._views import DomainInfo, DomainSummary, LeaseInfo, Observation, Run, domain_summary
 from ._work import check_work, checked_decorator, run_work
@@ -140,24 +140,27 @@ class Client(BaseClient):
         never overlap. A previous attempt in a paused process may still be running, and only a guard stops its writes.
         `ScheduleOptions` describes the options. See docs/guides/schedules.md.
 
-        The call returns after `abort` or `close`, once a running job has ended. A signal handler that interrupts this
-        thread must set `abort`, because its `close` could not wait for the job. An interrupt, such as Ctrl-C, ends the
+        The call returns after `abort` or `close`, once a running job has ended. An interrupt, such as Ctrl-C, ends the
         job and is raised. A schedule that the cluster rejects raises `ClusterError` with the code `INVALID_REQUEST`.
         """
         check_work(job, awaited=False)
         wanted = schedule_request(domain, options)
         engine = self._engine()
-        with Replica(engine, wanted, options.get("on_error"), threading.get_ident()) as replica:
-            while True:
-                try:
-                    lease = Lease(engine, engine.run(replica.next_run(), abort))
-                except AbortedError, ClosedError:
-                    return
-                try:
-                    with replica.attempt(lease) as run, self._around_work([lease]):
-                        run_work(job, lease, run)
-                finally:
-                    lease.release()
+        try:
+            with Replica(engine, wanted, options.get("on_error"), threading.get_ident()) as replica:
+                while True:
+                    try:
+                        lease = Lease(engine, engine.run(replica.next_run(), abort))
+                    except AbortedError, ClosedError:
+                        return
+                    try:
+                        with replica.attempt(lease) as run, self._around_work([lease]):
+                            run_work(job, lease, run)
+                    finally:
+                        lease.release()
+        finally:
+            if engine.postponed_close == threading.get_ident():
+                self.close()
 
     def group(
         self,
@@ -227,13 +230,16 @@ class Client(BaseClient):
     def close(self) -> None:
         """Ends open calls with `ClosedError`, and releases all leases.
 
-        Before that, it stops all schedules, and waits up to a minute for their running jobs.
+        Before that, it stops all schedules, and waits up to a minute for their running jobs. In a thread that is
+        inside `schedule`, such as in a signal handler, it returns at once, and that call closes the client at its end.
 
         The leases then count as ended. Blocks, leaders and the work of groups have two seconds to end before their
         release is sent. Work that still runs, such as the caller's own, causes a warning.
 
         It waits for the releases in steps of two seconds, and gives up after a step in which none has succeeded.
         """
+        if postpone_close(self._started_engine(), threading.get_ident()):
+            return
         try:
             for ended, duration in stop_schedules(self._started_engine(), threading.get_ident()):
                 ended.wait(duration)

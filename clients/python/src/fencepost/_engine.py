@@ -68,6 +68,7 @@ class Engine:
         self.schedules: set[Work] = set()
         """The calls of `schedule`. A close stops them and waits for their jobs, before it ends anything else."""
         self.schedules_stopped = False
+        self.postponed_close: object = None
         self._tasks: set[asyncio.Future[Any]] = set()
         self._cleanups: set[asyncio.Future[Any]] = set()
         self._flushes: set[asyncio.Future[None]] = set()

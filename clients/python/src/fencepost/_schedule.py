@@ -92,6 +92,28 @@ class Replica:
             self._waiting.task.cancel()
 
 
+def postpone_close(engine: Engine | None, caller: object) -> bool:
+    """Stops the schedules and returns true if `caller` is inside `schedule`, which then closes the client at its end.
+
+    A signal handler interrupts the job of its thread. It cannot wait for that job, and must not release its lease.
+    """
+    if engine is None or all(call.owner != caller for call in engine.schedules.copy()):
+        return False
+    engine.postponed_close = caller
+    _stop_waits(engine)
+    return True
+
+
+def _stop_waits(engine: Engine) -> set[Work]:
+    engine.schedules_stopped = True
+    calls = engine.schedules.copy()
+    with contextlib.suppress(ClosedError):
+        for call in calls:
+            if call.stop is not None:
+                engine.post(call.stop)
+    return calls
+
+
 def stop_schedules(engine: Engine | None, caller: object) -> Iterator[tuple[Latch, float]]:
     """Ends all waits for a run. Yields the end of each call of `schedule`, with the seconds left to wait for it.
 
@@ -99,16 +121,11 @@ def stop_schedules(engine: Engine | None, caller: object) -> Iterator[tuple[Latc
     """
     if engine is None:
         return
-    engine.schedules_stopped = True
-    calls = engine.schedules.copy()
-    with contextlib.suppress(ClosedError):
-        for call in calls:
-            if call.stop is not None:
-                engine.post(call.stop)
-        ends_at = _clock.monotonic() + _times.CLOSE_JOB
-        for call in calls:
-            if call.owner != caller:
-                yield call.ended, max(ends_at - _clock.monotonic(), 0)
+    calls = _stop_waits(engine)
+    ends_at = _clock.monotonic() + _times.CLOSE_JOB
+    for call in calls:
+        if call.owner != caller:
+            yield call.ended, max(ends_at - _clock.monotonic(), 0)
 
 
 @contextlib.contextmanager
