@@ -14,11 +14,11 @@ export interface Change {
   readonly domain: Domain;
   readonly action: ScheduleAction;
   readonly note: string;
-  /** Whether the operator has confirmed a skip of a run that is not due yet. */
+  /** Whether the operator has confirmed a trigger or a skip of a run that is not due yet. */
   readonly isConfirmed: boolean;
 }
 
-/** The cluster's outcomes, and that of a skip which this command has not sent. */
+/** The cluster's outcomes, and that of a change which this command has not sent. */
 type Outcome = ScheduleOutcome | 'not_due';
 
 /** Makes the change, prints the result, and returns the exit code. */
@@ -43,10 +43,10 @@ export async function applyChange(cluster: Cluster, change: Change, io: Io, json
 
 async function send(cluster: Cluster, change: Change, before: ScheduleView): Promise<Outcome> {
   const { domain, action, note, isConfirmed } = change;
-  // The run that the operator means may have succeeded just now, and a skip would then give up the next one.
-  const skipsAhead = action === 'skip' && before.run === undefined && !isConfirmed;
+  // The run that the operator means may have succeeded just now, and the change would then hit the next one.
+  const isAhead = (action === 'skip' || action === 'trigger') && before.run === undefined && !isConfirmed;
   const skipsNothing = action === 'skip_all' && before.state === 'idle';
-  if (skipsAhead || skipsNothing) return 'not_due';
+  if (isAhead || skipsNothing) return 'not_due';
   const dueAtUnixMs = targetOf(action, before);
   const { answer } = await cluster.call({ type: 'changeSchedule', domain, action, note, dueAtUnixMs });
   return answer.outcome;
@@ -66,6 +66,8 @@ function describe({ domain, action }: Change, before: ScheduleView, outcome: Out
     case 'not_found':
       return NO_SCHEDULE;
     case 'not_due':
+      if (action === 'trigger')
+        return `unchanged: no run is due; to do ${run} now, and not at its due time, repeat this with --yes`;
       return action === 'skip'
         ? `unchanged: no run is due; to give up ${run} in advance, repeat this with --yes`
         : 'unchanged: no run is due; to give up the next run in advance, use --yes in place of --all';

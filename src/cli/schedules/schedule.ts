@@ -16,7 +16,7 @@ type Name = (typeof NAMES)[number];
 
 const OPERATOR_OPTIONS: readonly OptionSpec[] = [
   { flag: 'all', about: 'with skip: give up all runs that are due' },
-  { flag: 'yes', about: 'with skip: confirm that you give up a run that is not due yet' },
+  { flag: 'yes', about: 'with trigger or skip: confirm that you mean a run that is not due yet' },
   {
     flag: 'note',
     value: 'TEXT',
@@ -29,7 +29,7 @@ const OPERATOR_OPTIONS: readonly OptionSpec[] = [
 const OWNERS: Readonly<Record<string, readonly Name[]>> = {
   ...Object.fromEntries(RUN_OPTIONS.map(({ flag }) => [flag, ['run'] as const])),
   all: ['skip'],
-  yes: ['skip'],
+  yes: ['trigger', 'skip'],
   note: ['skip', 'delete'],
   encode: NAMES.filter((name) => name !== 'list'),
   json: NAMES.filter((name) => name !== 'run'),
@@ -53,7 +53,7 @@ export const spec: CommandSpec = {
     subcommand(
       'trigger',
       '<domain>',
-      'start the oldest unfinished run now. If no run is due, the next run starts early, and is not repeated at its due time.',
+      'start the oldest unfinished run now. If no run is due, --yes starts the next run early, and it is not repeated at its due time.',
     ),
     subcommand('skip', '<domain>', 'give up the oldest unfinished run.'),
     subcommand('delete', '<domain>', 'delete a schedule whose replicas have stopped, with its unfinished runs.'),

@@ -20,7 +20,7 @@ import { removeLongPoll } from '../waiters/tracker.js';
 import type { LeaderRequest } from './state.js';
 
 const HAS_SCHEDULE =
-  'the domain has a schedule, and is granted only for its runs: name the schedule, or remove it with `fencepost schedule delete`';
+  'the domain has a schedule, and is granted only for its runs: use `schedule` in your client or `fencepost schedule run`, or remove it with `fencepost schedule delete`';
 
 /** Completes a request with `result`, unless it is already done. */
 export function complete(context: Context, request: LeaderRequest, result: CallResult): void {

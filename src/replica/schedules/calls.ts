@@ -24,7 +24,7 @@ export function versionProblem(call: Call, version: number): string | undefined 
 export function termsProblem({ calendar, time }: Context, terms: ScheduleSpec): string | undefined {
   const due = dueAfter(calendar, terms, time.unixMs);
   if (typeof due === 'number') return undefined;
-  return `the schedule "${terms.cron}" in the time zone ${terms.timeZone} is not valid: ${due.problem}`;
+  return `the schedule "${terms.cron}" in the time zone ${terms.timeZone} is not valid: ${due.problem}. The fields are minute, hour, day, month and weekday, and a field for the second may precede them`;
 }
 
 /** Builds the command for an operator's change. It names the run, so that it cannot hit a later one. */

@@ -92,12 +92,14 @@ function viewOf(context: Context, leadership: Leadership, schedule: Schedule, un
   const holder = attemptOf(lease, domain);
   const replicas = holder === undefined ? queueOf(lease, domain) : [holder, ...queueOf(lease, domain)];
   const others = replicas.filter((replica) => !sameSpec(replica.schedule, terms)).length;
+  const keeper = replicas.find((replica) => sameSpec(replica.schedule, terms));
   const sentences = [stateText(context, leadership, schedule, state, unixMs)];
   if (replicas.length === 0) sentences.push('No replica waits for it: start the program.');
   if (others > 0)
     sentences.push(
       `${others} of ${replicas.length} replicas name another schedule, which applies once the others have stopped.`,
     );
+  if (others > 0 && keeper !== undefined) sentences.push(`One of those is ${keeper.holder}.`);
   return {
     domain,
     spec: terms,
@@ -134,7 +136,7 @@ function stateText(
       return `Attempt ${failures} at ${run} has not succeeded, and the next begins in ${left}. See the log of ${lastError?.by ?? ''}.`;
     }
     case 'due':
-      return `No replica has been granted ${run}.${obstacleText(context, schedule)}`;
+      return `No replica holds ${run}.${obstacleText(context, schedule)}`;
     case 'suspended':
       return suspensionText(schedule, age, unixMs);
     case 'idle':

@@ -77,7 +77,7 @@ describe('schedule', () => {
   });
 
   it.each([
-    ['trigger jobs/a', { action: 'trigger', dueAtUnixMs: NEXT }],
+    ['trigger jobs/a --yes', { action: 'trigger', dueAtUnixMs: NEXT }],
     ['skip jobs/b --note bad', { action: 'skip', dueAtUnixMs: DUE, note: 'bad' }],
     ['skip jobs/a --note holiday --yes', { action: 'skip', dueAtUnixMs: NEXT }],
     ['skip jobs/b --all --note bad', { action: 'skip_all' }],
@@ -89,6 +89,7 @@ describe('schedule', () => {
   });
 
   it.each<[string, ScheduleOutcome, string]>([
+    ['trigger jobs/a', 'done', 'repeat this with --yes'],
     ['skip jobs/a --note x', 'done', 'repeat this with --yes'],
     ['skip jobs/a --all --note x', 'done', 'no run is due'],
     ['skip jobs/b --note x', 'other_run', 'see fencepost schedule show jobs/b'],

@@ -47,7 +47,7 @@ async function triggered(script: string): Promise<Child> {
   await until('the replica to wait', async () => (await read())?.replicas === 1);
   // Between two runs, there is no program that could reload.
   replica.signal('SIGHUP');
-  expect(await start('trigger', domain).exited).toBe(0);
+  expect(await start('trigger', domain, '--yes').exited).toBe(0);
   return replica;
 }
 

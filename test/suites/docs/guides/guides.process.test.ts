@@ -64,7 +64,7 @@ const settlesARun: Check = async ({ start, client, command, select }) => {
   await using child = start();
   const more = (): string => child.output;
   await until('a waiter', async () => (await client.get('jobs/settle')).queueLength === 1, { more });
-  await command('schedule', 'trigger', 'jobs/settle').success();
+  await command('schedule', 'trigger', 'jobs/settle', '--yes').success();
   const times = () =>
     select("select to_char(due_at at time zone 'Europe/Berlin', 'HH24:MI:SS') as time from settlements");
   await until('a settlement', async () => (await times()).length > 0, { more });
