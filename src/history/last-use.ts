@@ -1,3 +1,4 @@
+import { wasNeverReceived } from '../base/history.js';
 import type { Domain } from '../base/ids.js';
 import { ZERO_REVISION } from '../base/revision.js';
 import type { LeaseHistory } from './history.js';
@@ -24,7 +25,7 @@ const IGNORED_GAPS = ['clock_step', 'outage'];
 
 /** Whether a lease that ended for `reason` had reached its client. A live lease has no reason, and may yet be withdrawn. */
 export function wasUsed(reason: string): boolean {
-  return reason !== '' && reason !== 'withdrawn' && reason !== 'left_queue';
+  return reason !== '' && !wasNeverReceived(reason);
 }
 
 /** Finds the last use of a name. The search continues past gaps, because a gap is no evidence of a use. */

@@ -31,7 +31,7 @@ async function breaks(before: string, after: string): Promise<boolean> {
 
 describe('a client that was built from the last release', () => {
   it.each([
-    ['a field has another number', 'uint32 wait_ms = 5;', 'uint32 wait_ms = 15;'],
+    ['a field has another number', 'uint32 wait_ms = 5;', 'uint32 wait_ms = 1500;'],
     ['a field has another name in JSON', 'uint32 wait_ms = 5;', 'uint32 waiting_ms = 5;'],
     ['an enum value has another name', 'NOT_GRANTED_REASON_HELD = 1;', 'NOT_GRANTED_REASON_TAKEN = 1;'],
     ['a field has another type', 'uint32 wait_ms = 5;', 'uint64 wait_ms = 5;'],

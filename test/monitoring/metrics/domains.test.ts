@@ -62,6 +62,16 @@ it('follows a hold and a wait through a leader change', async () => {
   expect((await after(0))[1]).toBe(0);
 });
 
+it('does not count a withdrawn grant, under which no job has run', async () => {
+  const { cluster, leader, after } = await monitored();
+  await release(cluster, leader, refOf(await granted(cluster, leader, acquireOf('d'))));
+  await after(20_000);
+  const call = acquireOf('d');
+  await granted(cluster, leader, call);
+  await cluster.answered(cluster.call(leader, { type: 'withdraw', domain: call.domain, requestId: call.requestId }));
+  expect(await after(10_000)).toEqual([30, 0, 30, 0]);
+});
+
 it.for([{ slots: 2 }, { shared: true } as const])('counts the leases of %o towards their name', async (terms) => {
   const { cluster, leader, after } = await monitored();
   await granted(cluster, leader, acquireOf('d', { ttlMs: 30_000, ...terms }));

@@ -29,6 +29,8 @@ const BARE = new Set<CallType>([
   'changeLimits',
   'changeSemaphore',
   'listSemaphores',
+  'changeSchedule',
+  'listSchedules',
   'changeMembers',
   'getHistory',
   'getStateHash',

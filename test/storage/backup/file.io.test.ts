@@ -43,7 +43,7 @@ describe('reading a backup', () => {
       freezeMs: 7,
       members: [{ node: 'n2', peerAddress: 'n2.invalid:7201' }],
     });
-    expect(counts).toEqual({ leases: 2, waiters: 1, coolDowns: 1, semaphores: 1, finishedRequests: 2 });
+    expect(counts).toEqual({ leases: 2, waiters: 1, coolDowns: 1, semaphores: 1, schedules: 0, finishedRequests: 2 });
     expect(state.summary.limits.finishedRequests).toBe(16);
   });
 
