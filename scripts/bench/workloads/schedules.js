@@ -12,12 +12,13 @@ const LONE_EVERY_MS = 250;
 const BATCH = 250;
 
 /** @typedef {import('../../../dist/client/index.js').Client} Client */
-/** @typedef {{ name: string, hold: boolean, wait: (client: Client, domain: string) => Promise<unknown> }} Kind */
+/** @typedef {{ name: string, hold: boolean, wait?: (client: Client, domain: string) => Promise<unknown> }} Kind */
 
 /** @type {readonly Kind[]} */
 const KINDS = [
   { name: 'schedules', hold: false, wait: (client, domain) => client.schedule(domain, IDLE, () => undefined) },
   { name: 'waiters', hold: true, wait: (client, domain) => client.acquire(domain, { waitMs: Infinity }) },
+  { name: 'empty cluster', hold: false },
 ];
 
 /** @param {import('../session.js').Session} session */
@@ -58,6 +59,7 @@ export async function schedules(session) {
  * @param {number} count
  */
 async function fill({ hold, wait }, holder, replicas, count) {
+  if (wait === undefined) return;
   for (let first = 0; first < count; first += BATCH) {
     const domains = Array.from({ length: Math.min(BATCH, count - first) }, (_, at) => `jobs/${first + at}`);
     // A lease of a day is never renewed here, so only the waiters cost CPU time.
