@@ -1,4 +1,5 @@
 /** Follows every option of a lease through a real node. A new option is covered as soon as it is listed. */
+import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
 import { type Audience, LEASE_OPTIONS } from '../../src/base/lease-options.js';
 import { acquireOf } from '../support/processes/calls.js';
@@ -44,11 +45,14 @@ it('each option reaches the grant, get and a watch of past changes, and its leas
     const expectShown = (place: string, lease: Json, audiences: Audience[]): void => {
       // JSON has the default value for a hidden option.
       for (const { name, shownTo, example } of options)
-        expect(lease[name] === example, `${name} in ${place}`).toBe(audiences.includes(shownTo));
+        expect(isDeepStrictEqual(lease[name], example), `${name} in ${place}`).toBe(audiences.includes(shownTo));
     };
 
     const fields = Object.fromEntries(options.map(({ field, example }) => [field, example]));
-    const grant = await fieldOf('granted', call('Acquire', { domain, holder: 'test', ttlMs: 60_000, ...fields }));
+    const grant = await fieldOf(
+      'granted',
+      call('Acquire', { domain, holder: 'test', ttlMs: 60_000, waitMs: 60_000, ...fields }),
+    );
     expectShown('the grant', grant, ['everyone', 'holder']);
     const found = await fieldOf('domain', call('Get', { domain }));
     expectShown('get', found['lease'] as Json, ['everyone']);
@@ -58,7 +62,7 @@ it('each option reaches the grant, get and a watch of past changes, and its leas
     expectShown('a watch', events[0]?.granted ?? {}, ['everyone']);
 
     const lease = grant['share'] ?? { domain, token: grant['token'] };
-    await fieldOf('released', call('Release', { lease }));
+    await fieldOf('released', call('Release', { lease, outcome: 'WORK_OUTCOME_SUCCEEDED' }));
     expect(await firstEnd(cluster, domain)).toEqual(['released', '']);
   }
 });

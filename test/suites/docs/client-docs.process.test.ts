@@ -14,7 +14,7 @@ it('the test cluster of docs/test-your-application.md runs unchanged', async () 
 });
 
 /** The tests of these guides assemble one application from several blocks, and run only today's. */
-const ASSEMBLED_GUIDES = ['adopt', 'migrations', 'one-job-per-key', 'spring', 'telemetry'];
+const ASSEMBLED_GUIDES = ['adopt', 'migrations', 'one-job-per-key', 'telemetry'];
 
 for (const edition of await editionsOf('docs/client.md', 'js', 'ts'))
   it(`the example in the client's manual of ${edition.version} runs unchanged`, runOf(edition), async () => {

@@ -12,6 +12,7 @@ import { until } from '../../../support/until.js';
 import { Child } from '../../../support/processes/child.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { ENVIRONMENT } from '../../../support/processes/package.js';
+import { editionsOf, TODAY } from '../../compat/editions.js';
 import { createLocalRepository, javaMissing, QUICK_JAVA } from './toolchain.js';
 
 const RELEASE = '/path/to/release';
@@ -32,11 +33,12 @@ const missing = javaMissing ?? releaseMissing ?? postgres === undefined;
 
 /** The first line of each block names its file. */
 const pathOf = (code: string): string => code.split(/\s/)[1] ?? '';
-const block = (name: string): string =>
-  blocksIn(MANUAL, 'java', 'xml', 'yaml', 'groovy', 'properties').find((code) => pathOf(code).endsWith(name)) ??
+const block = (name: string, text = MANUAL): string =>
+  blocksIn(text, 'java', 'xml', 'yaml', 'groovy', 'properties').find((code) => pathOf(code).endsWith(name)) ??
   expect.unreachable(`The manual has no ${name}.`);
-const SOURCES = ['/App.java', 'ClusterTestBase.java'].map(block);
+const SOURCES = ['/App.java', 'ClusterTestBase.java'].map((name) => block(name));
 const SHEDLOCK = blocksIn(MANUAL, 'xml').find((code) => code.includes('shedlock-spring')) ?? '';
+const RELEASED = (await editionsOf('docs/guides/spring.md', 'java')).filter(({ version }) => version !== TODAY);
 const STARTER = 'org.springframework.boot:spring-boot-starter';
 
 const PRINT_HEALTH = `
@@ -135,6 +137,13 @@ describe.skipIf(missing)('the Spring Boot application', () => {
     await shell('guarded', BUILD).success();
     expect(passedIn('guarded/target/surefire-reports')).toEqual(['ExpiryTest', 'FailoverTest', 'LedgerTest']);
     expect((await shell('guarded', EXPORTS + DRILL).success()).stderr).toContain('FenceRejectedException');
+  });
+
+  it.each(RELEASED)('passes its own tests with the sources of $version', async ({ text }) => {
+    const sources = ['/App.java', 'ClusterTestBase.java', 'application.properties'].map((name) => block(name, text));
+    await create('released', [pomWith().replace('<dependencies>', `$&${SHEDLOCK}`), ...sources]);
+    await shell('released', BUILD.replace('jobs/pay', 'shedlock/pay')).success();
+    expect(passedIn('released/target/surefire-reports')).toEqual(['ExpiryTest', 'LedgerTest']);
   });
 
   it.skipIf(gradleMissing)('builds with Gradle (needs gradle or FENCEPOST_GRADLE_BIN)', async () => {
