@@ -3,6 +3,8 @@ import type { Domain } from './ids.js';
 
 /** The shortest interval of a schedule, in milliseconds. */
 export const MIN_INTERVAL_MS = 100;
+/** The longest interval, in milliseconds. Its field has 32 bits. */
+export const MAX_INTERVAL_MS = 2 ** 32 - 1;
 /** The longest cron expression, and the longest name of a time zone, in bytes. */
 const MAX_CRON_BYTES = 255;
 /** The delay after the first failure of a run, in milliseconds. It doubles with each further one. */

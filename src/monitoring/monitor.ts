@@ -30,7 +30,7 @@ import { addScheduleGauges } from './metrics/schedules.js';
 import { addProcessMetrics } from './metrics/process.js';
 import { scraped } from '../log/scraped.js';
 import { createHttpServer, type HttpServer, type Page } from './http-server.js';
-import { scheduleProblems } from '../replica/schedules/views.js';
+import { missedRuns } from '../replica/schedules/views.js';
 import { MonitoredDomains } from './monitored-domains.js';
 import { PeerStatuses } from './peer-status.js';
 import { notReadyReasons, notVotingReasons, type VoterProbe } from './readiness.js';
@@ -229,9 +229,7 @@ export class Monitor {
       alarms: [...status.alarms, ...alarms, ...unchecked],
       warnings: this.warnings.current,
       limitChecks:
-        this.#attached === undefined
-          ? []
-          : [...this.#attached.domains.checks(), ...scheduleProblems(this.#attached.context)],
+        this.#attached === undefined ? [] : [...this.#attached.domains.checks(), ...missedRuns(this.#attached.context)],
       accessDigest,
       ...(initRun !== undefined && { initRun }),
       ...(withoutBackupMs !== undefined && { withoutBackupMs }),

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { AcquireCall, Call, LeaseView } from '../../src/base/api.js';
 import type { Domain } from '../../src/base/ids.js';
 import type { ScheduleAction } from '../../src/base/schedules.js';
-import { scheduleProblems } from '../../src/replica/schedules/views.js';
+import { missedRuns } from '../../src/replica/schedules/views.js';
 import { MemoryCluster, START_UNIX_MS } from '../support/memory-cluster.js';
 import {
   acquire,
@@ -48,7 +48,7 @@ async function withSchedule(schedule = DAILY) {
       const answer = await ask({ type: 'listSchedules', prefix: 'jobs/', after: '' });
       return answer.type === 'listSchedules' ? answer.schedules[0] : undefined;
     },
-    problems: () => scheduleProblems(cluster.replica(leader).context).map(({ limit }) => limit),
+    problems: () => missedRuns(cluster.replica(leader).context).map(({ limit }) => limit),
     setClocks: async (days: number) => {
       for (const each of cluster.nodes.values()) each.wallOffsetMs = days * DAY_MS;
       await cluster.run(500);

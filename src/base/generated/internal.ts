@@ -1217,7 +1217,7 @@ export interface EarlierTerms {
 
 /** The state record of a schedule. Its key is the byte 0x73 followed by the domain. Times are milliseconds since 1970. */
 export interface ScheduleRecord {
-  /** The terms in force. */
+  /** The current terms. */
   readonly terms: ScheduleTerms;
   /** The principal whose quota this counts against. */
   readonly principal: string;

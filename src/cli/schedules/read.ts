@@ -25,7 +25,7 @@ export async function readSchedule(cluster: Cluster, domain: string): Promise<Sc
 /** Works like {@link readSchedule}, for a command whose result is complete without it. A failure gives undefined. */
 export async function readScheduleForHint(cluster: Cluster, domain: string): Promise<ScheduleView | undefined> {
   try {
-    // A cluster without schedules rejects the read as retryable, which would delay the command until its timeout.
+    // Under a leader of the previous release, the read fails as retryable, which would delay the command until its timeout.
     const { answer: status } = await cluster.call({ type: 'getStatus' });
     const hasSchedules = (status.clusterVersion?.current ?? 0) >= SCHEDULE_VERSION;
     return hasSchedules ? await readSchedule(cluster, domain) : undefined;

@@ -1,6 +1,6 @@
 /** `fencepost schedule run`: one replica of a schedule, which starts a program for each run that it is granted. */
 import { DEFAULT_TTL_MS } from '../../base/limits.js';
-import { MIN_INTERVAL_MS } from '../../base/schedules.js';
+import { MAX_INTERVAL_MS, MIN_INTERVAL_MS } from '../../base/schedules.js';
 import type { Lease } from '../../client/lease/lease.js';
 import type { Run, ScheduleOptions } from '../../client/lease/schedule.js';
 import type { OptionSpec } from '../arguments/command.js';
@@ -11,9 +11,6 @@ import { ACQUIRE_OPTIONS, type AcquireArgs } from '../leases/acquire-options.js'
 import { HOLD_OPTIONS, type Job, JOB_OPTIONS, readHoldArgs, readJob } from '../run/job.js';
 import { retryReporter } from '../run/retries.js';
 import { type Ending, type PreparedJob, Session } from '../run/session.js';
-
-/** The interval is a 32-bit field. */
-const MAX_INTERVAL_MS = 2 ** 32 - 1;
 
 const TIME_LIMIT_ABOUT =
   'stop the program after this long, with --signal and then SIGKILL, and repeat the run (default: no limit)';

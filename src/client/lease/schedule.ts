@@ -1,7 +1,7 @@
 /** Scheduled jobs. The cluster decides when a run is due, so a replica only waits for a run, does it, and reports the result. */
 import { errorMessage } from '../../base/error-message.js';
 import { isError } from '../../base/is-error.js';
-import { scheduleProblems, type ScheduleSpec } from '../../base/schedules.js';
+import { MAX_INTERVAL_MS, scheduleProblems, type ScheduleSpec } from '../../base/schedules.js';
 import { follow } from '../abort.js';
 import { acquireSettings, checkResult, isInteger, requireObject, show, throwIfInvalid } from '../options.js';
 import { campaign, type ElectOptions, type ElectPorts, isCausedByAbort } from './elect.js';
@@ -46,8 +46,6 @@ export interface ScheduleSettings {
   readonly onRetry: ElectOptions['onRetry'];
   readonly onError: ScheduleOptions['onError'];
 }
-
-const MAX_INTERVAL_MS = 2 ** 32 - 1;
 
 /** Validates the arguments of `schedule`. The leader checks the expression and the time zone. */
 export function scheduleSettings(domain: string, options: ScheduleOptions): ScheduleSettings {

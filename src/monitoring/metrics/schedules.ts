@@ -1,6 +1,6 @@
 import { Gauge, type Registry } from '@prometheus-io/client';
 import { scraped } from '../../log/scraped.js';
-import { scheduleProblems } from '../../replica/schedules/views.js';
+import { missedRuns } from '../../replica/schedules/views.js';
 import type { Context } from '../../replica/state.js';
 
 /** Adds the gauges of the schedules. A healthy schedule has no series, because a cluster may have tens of thousands. */
@@ -13,7 +13,7 @@ export function addScheduleGauges(registry: Registry, context: Context): void {
     registers: [registry],
     collect() {
       problems.reset();
-      for (const { domain, limit } of scheduleProblems(context)) problems.set({ domain, problem: limit }, 1);
+      for (const { domain, limit } of missedRuns(context)) problems.set({ domain, problem: limit }, 1);
     },
   });
 }

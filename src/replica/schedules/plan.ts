@@ -52,7 +52,7 @@ export function retryLeftMs({ time }: Context, { failures, lastError }: Schedule
 }
 
 /**
- * Returns the terms of the newest waiter, if no replica names those in force any more. During a deployment, the schedule thus
+ * Returns the terms of the newest waiter, if no replica names the current terms any more. During a deployment, the schedule thus
  * changes once, when the last old replica has gone.
  */
 function wantedTerms({ lease, calendar }: Context, schedule: Schedule, unixMs: number): ScheduleSpec | undefined {

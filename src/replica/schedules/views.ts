@@ -43,7 +43,7 @@ export function schedulesResponse(
 }
 
 /** Returns the first schedules that are suspended, failing or late, as missed work. A follower returns none. */
-export function scheduleProblems(context: Context): LimitCheckView[] {
+export function missedRuns(context: Context): LimitCheckView[] {
   const { leadership, lease, calendar } = context;
   if (leadership?.ready === undefined || lease.schedules.size === 0) return [];
   const unixMs = uncontradictedUnixMs(context, leadership);
@@ -99,7 +99,7 @@ function viewOf(context: Context, leadership: Leadership, schedule: Schedule, un
     sentences.push(
       `${others} of ${replicas.length} replicas name another schedule, which applies once the others have stopped.`,
     );
-  if (others > 0 && keeper !== undefined) sentences.push(`One of those is ${keeper.holder}.`);
+  if (others > 0 && keeper !== undefined) sentences.push(`${keeper.holder} still names the current schedule.`);
   return {
     domain,
     spec: terms,

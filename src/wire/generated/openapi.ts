@@ -2093,7 +2093,7 @@ export const OPENAPI: object = {
         type: 'object',
         properties: {
           domain: { description: 'The domain that the runs hold.', type: 'string' },
-          spec: { description: 'The schedule in force.', allOf: [{ $ref: '#/components/schemas/ScheduleSpec' }] },
+          spec: { description: 'The current schedule.', allOf: [{ $ref: '#/components/schemas/ScheduleSpec' }] },
           state: { description: 'What it is doing.', allOf: [{ $ref: '#/components/schemas/ScheduleState' }] },
           explanation: {
             description:
