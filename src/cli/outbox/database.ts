@@ -1,7 +1,7 @@
 /** What `outbox run` asks its database, apart from the dispatcher's transactions. */
 import { type QueueStatus, type Stall, stallsOf, statusOf } from '../../guard/postgres/admin/outbox.js';
 import { takeConnection, watchUntilGivenBack } from '../../guard/postgres/borrow.js';
-import { IS_SCHEMA_CURRENT, outdatedSchemaError } from '../../guard/postgres/outbox/exchange.js';
+import { REQUIRE_SCHEMA } from '../../guard/postgres/outbox/exchange.js';
 import { withSetupAdvice } from '../../guard/postgres/transaction.js';
 import type { Pool } from './pool.js';
 
@@ -12,9 +12,7 @@ export interface QueueReading {
 
 /** Throws if the role cannot use the outbox, or if its schema is too old. */
 export async function checkSchema(pool: Pool): Promise<void> {
-  await withSetupAdvice(pool.query("select fencing.outbox_failures('', 0)"));
-  const { rows } = await pool.query(`select where ${IS_SCHEMA_CURRENT}`);
-  if (rows.length === 0) throw outdatedSchemaError();
+  await withSetupAdvice(pool.query(`select fencing.outbox_failures('', 0), ${REQUIRE_SCHEMA}`));
 }
 
 export async function readQueue(pool: Pool, queue: string): Promise<QueueReading> {

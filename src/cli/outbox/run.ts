@@ -12,7 +12,12 @@ import { FenceError, SetupError } from '../../guard/core/sql-errors.js';
 import { tlsAdvice } from '../../guard/postgres/admin/tls-advice.js';
 import { DeliveryError, outboxDispatcher, outboxDomain, type StoredMessage } from '../../guard/postgres/outbox.js';
 import { textOf } from '../../guard/postgres/outbox/delivery.js';
-import { DEFAULT_RETRY_MS, MAX_RETRY_MS } from '../../guard/postgres/outbox/dispatcher.js';
+import {
+  DEFAULT_CONCURRENCY,
+  DEFAULT_RETRY_MS,
+  MAX_CONCURRENCY,
+  MAX_RETRY_MS,
+} from '../../guard/postgres/outbox/dispatcher.js';
 import { queueError } from '../../guard/postgres/outbox/enqueue.js';
 import { mayPass } from '../../guard/postgres/outbox/exchange.js';
 import type { OptionSpec } from '../arguments/command.js';
@@ -47,6 +52,11 @@ const HIDDEN_IDENTITY =
 export const RUN_OPTIONS: readonly OptionSpec[] = [
   ...WEBHOOK_OPTIONS,
   ...ROUTE_OPTIONS,
+  {
+    flag: 'concurrency',
+    value: 'N',
+    about: `with run: post up to this many messages at once, each from a different domain (default ${DEFAULT_CONCURRENCY})`,
+  },
   { flag: 'post-timeout-ms', value: 'MS', about: 'with run: the timeout of one delivery attempt (default 30s)' },
   {
     flag: 'retry-for-ms',
@@ -75,7 +85,12 @@ interface Settings {
   readonly webhook: Webhook;
   readonly route: Route;
   readonly pausesQueue: boolean;
-  readonly delivery: { readonly workTimeoutMs: number; readonly retryForMs: number; readonly keepOrder: boolean };
+  readonly delivery: {
+    readonly concurrency: number;
+    readonly workTimeoutMs: number;
+    readonly retryForMs: number;
+    readonly keepOrder: boolean;
+  };
   readonly metricsAddress: Address | undefined;
   readonly ttlMs: number | undefined;
 }
@@ -104,6 +119,7 @@ export function readRun(input: Input, io: Io): Settings {
     route: readRoute(input, io, webhook.url),
     pausesQueue: !input.has('pause-per-domain'),
     delivery: {
+      concurrency: input.integer('concurrency', 1, MAX_CONCURRENCY) ?? DEFAULT_CONCURRENCY,
       // The HTTP library gives up after five minutes.
       workTimeoutMs: input.integer('post-timeout-ms', 1, 300_000) ?? 30_000,
       retryForMs: input.integer('retry-for-ms', 1, MAX_RETRY_MS) ?? DEFAULT_RETRY_MS,

@@ -46,7 +46,7 @@ end if;
 <<definitions>>
 begin
 if pg_catalog.to_regproc('fencing.is_installed') is not null then
-  exit definitions when fencing.is_installed('8430b850b8a53b1d88c6b8d63b72691778ebdb3222ad2501803fd10252c40223',
+  exit definitions when fencing.is_installed('73261d93650f6b0e67563cb13d15ff9f04c473d193b6e3dad7634296c76dc2be',
     'is_installed alter_briefly compatible_from tenure_id publish_deadline limit_transaction limit_work evict
     full_issuer floor_of rejects_raise flush rely_on try_advance check_snapshot add_snapshot_trigger
     drop_old_constraints claims_in store_claims set_claim claim_of connection_lease claim_for_write claims
@@ -217,6 +217,12 @@ begin
   if current_setting('transaction_timeout', true) = '0' then
     return set_config('transaction_timeout', ms::text, true)
       || set_config('fencing.deadline', (date_part('epoch', clock_timestamp()) + ms / 1000::float8)::text, true) is not null;
+  elsif concat(current_setting('statement_timeout'), current_setting('idle_in_transaction_session_timeout'),
+    current_setting('transaction_timeout', true), current_setting('fencing.deadline', true)) = '00' then
+    -- The same case before PostgreSQL 17, which lacks the third setting.
+    return concat(set_config('statement_timeout', ms::text, true), set_config('idle_in_transaction_session_timeout', ms::text, true),
+      fencing.publish_deadline(set_config('fencing.deadline',
+        (date_part('epoch', clock_timestamp()) + ms / 1000::float8)::text, true)::numeric)) is not null;
   end if;
   declare
     statement_limit text := current_setting('statement_timeout');

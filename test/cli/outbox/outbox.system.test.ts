@@ -53,6 +53,7 @@ it.each([
   ['run q --post http://127.0.0.1 --post-cert-file hidden', {}, /give both.*with https.*cannot be read/s],
   [`run q --post-cert-file ${import.meta.filename} --post-key-file ${import.meta.filename}`, {}, /key as PEM/],
   ['run q --post http://example.invalid', { FENCEPOST_WEBHOOK_AUTHORIZATION: 'Bearer hidden' }, /in clear/],
+  ['run q --concurrency 0', {}, /--concurrency must be .*1 to 1.?000/],
   ['discard q', {}, /either ids of messages or --parked or --cancelled/],
   ['retry q whsec_hidden --post x', {}, /--post applies only to run.*is not a UUID/s],
 ])('rejects outbox %s without quoting a secret', async (line, environment, message) => {

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { PLACES } from '../../../src/guard/postgres/outbox/loop.js';
+import { DEFAULT_CONCURRENCY } from '../../../src/guard/postgres/outbox/dispatcher.js';
 import type { Child } from '../../support/processes/child.js';
 import { until } from '../../support/until.js';
 import type { Route } from './route.js';
@@ -48,7 +48,7 @@ export function faultsOf(route: Route, dispatchers: Child[], receivers: Child[])
         receiver.lines.slice(printed).find((line) => line.startsWith('throttled')),
       );
       // The 16th rejection starts the pause, and the sender has refilled its other places by then.
-      expect(Number(report.split(' ')[1]), 'the requests during a pause').toBeLessThan(2 * PLACES);
+      expect(Number(report.split(' ')[1]), 'the requests during a pause').toBeLessThan(2 * DEFAULT_CONCURRENCY);
     },
     killReceiver: async () => {
       receivers[0]?.signal('SIGUSR2');

@@ -74,6 +74,85 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect(rows).toContainEqual({ cause: 'read_only' });
     });
 
+    it('neither counts nor parks a claim whose response was lost', async () => {
+      for (const length of [1, 2]) await put('a', length);
+      const { proxy, pool } = await proxyTo(() => db.server.connection.port);
+      const blockAfterFirst = (message: StoredMessage): Promise<void> => {
+        if (arrived.length === 0) proxy.block('toClient');
+        return deliver(message);
+      };
+      running({ deliver: blockAfterFirst, maxAttempts: 1, onRetry: () => undefined }, pool);
+      const attempts = 'select array_agg(attempts)::text from fencing.outbox';
+      await until('the second claim', async () => (await db.one(attempts)) === '{1}');
+      proxy.reset();
+      proxy.heal();
+      await untilEmpty();
+      expect(arrived.map(({ attempt }) => attempt)).toEqual([1, 1]);
+    });
+
+    it('ignores a failure that arrives during a later attempt', async () => {
+      await put('a');
+      const start = "select fencing.advance('outbox/pay', 1)";
+      for (let at = 0; at < 2; at++) await db.pool.query(`${start}; select fencing.outbox_claim('pay', 1, 10)`);
+      await db.pool.query(`${start}; set local fencing.outbox_options = '{"attempt": 1}';
+        select fencing.outbox_mark('pay', id, 'late', 0) from fencing.outbox`);
+      expect(await db.one('select json_build_array(state, error) from fencing.outbox')).toEqual(['pending', null]);
+    });
+
+    it('fills its places past the domains that have nothing to send', async () => {
+      for (const domain of ['locked', 'superseded', 'exhausted', 'delayed', 'discarded', 'a', 'b', 'c'])
+        await put(domain);
+      await db.pool.query(`update fencing.outbox set cancel_if_superseded = true, token = 4 where domain = 'superseded';
+        update fencing.outbox set attempts = 1 where domain = 'exhausted';
+        update fencing.outbox set retry_at = now() + interval '1 h' where domain = 'delayed';
+        delete from fencing.outbox where domain = 'discarded'`);
+      const operator = await db.pool.connect();
+      onTestFinished(() => {
+        operator.release(true);
+      });
+      await operator.query("begin; select from fencing.outbox where domain = 'locked' for update");
+      await dispatcher({ concurrency: 2, maxAttempts: 1, onParked: () => undefined }).deliverDue(LEASE);
+      expect(arrived.map(({ domain }) => domain)).toEqual(['a', 'b']);
+      expect(await db.one('select json_object_agg(domain, state) from fencing.outbox_set_aside')).toEqual({
+        superseded: 'cancelled',
+        exhausted: 'parked',
+      });
+    });
+
+    it.each([1, 30])('delivers up to %i at once, and each domain in order', async (concurrency) => {
+      const domains = concurrency + 5;
+      // A producer at this level adds a turn for every message.
+      await db.pool.query(`begin isolation level repeatable read;
+        insert into fencing.outbox (queue, domain, token, payload, cancel_if_superseded)
+          select 'pay', 'd/' || n % ${domains}, 1, to_jsonb(n / ${domains}), false
+          from generate_series(0, ${3 * domains - 1}) n;
+        commit`);
+      const inFlight = new Set<string>();
+      const received = new Map<string, unknown[]>();
+      let peak = 0;
+      const slowly = async ({ domain, payload }: StoredMessage): Promise<void> => {
+        received.set(domain, [...(received.get(domain) ?? []), inFlight.has(domain) ? 'overlap' : payload]);
+        peak = Math.max(peak, inFlight.add(domain).size);
+        await db.one('select 1');
+        inFlight.delete(domain);
+      };
+      running({ deliver: slowly, concurrency });
+      await untilEmpty();
+      expect([...received.values()]).toEqual(Array.from({ length: domains }, () => [0, 1, 2]));
+      expect([peak, await db.one('select count(*)::int from fencing.outbox_turn')]).toEqual([concurrency, 0]);
+    });
+
+    it('claims nothing from a schema that would not delete the delivered messages', async () => {
+      const used = dispatcher();
+      await used.deliverDue(LEASE);
+      await put('a');
+      await db.pool.query('drop function fencing.outbox_delete');
+      for (const each of [used, dispatcher()])
+        await expect(each.deliverDue(LEASE)).rejects.toThrow('run fencepost fence migrate');
+      await db.pool.query(postgres.migration().sql);
+      expect(await db.one('select attempts from fencing.outbox')).toBe(0);
+    });
+
     describe('with large payloads', () => {
       it('delivers small messages while their transfer hangs, and keeps each domain in order', async () => {
         for (let at = 0; at < 20; at++) await put(`large/${at}`, LARGE);

@@ -62,6 +62,7 @@ describe('validation before any query', () => {
     [{ queue: 'x'.repeat(201), deliver }, /queue has 201 bytes; at most 200/],
     [{ queue: 'mail', deliver, maxAttempts: 0 }, /maxAttempts must be an integer from 1 to 1000, not 0/],
     [{ queue: 'mail', deliver, maxAttempts: 1, retryForMs: 1 }, /either maxAttempts or retryForMs/],
+    [{ queue: 'mail', deliver, concurrency: 1_001 }, /concurrency must be an integer from 1 to 1000, not 1001/],
     [{ queue: 'mail', deliver, workTimeoutMs: 0 }, /workTimeoutMs must be/],
   ])('rejects invalid options %#', (options, message) => {
     expect(() => outboxDispatcher(pool, options)).toThrow(message);
@@ -459,14 +460,15 @@ describeEach(POSTGRES)('$name', (kind) => {
         await expect(secure.run(mailer(1), new AbortController().signal)).rejects.toThrow('does not support SSL');
       });
 
-      it('uses no attempt for a transaction that it has given up', async () => {
-        await put(5, 1);
+      it.each(['first', 'later'])('uses no attempt for a %s transaction that it has given up', async (which) => {
         const pool = db.server.pool({ max: 1 });
-        const taken = await pool.connect();
         const stop = new AbortController();
+        const mail = mailWith({ deliver: new Receiver().deliver, onRetry: stop.abort.bind(stop) }, pool);
+        if (which === 'later') await mail.deliverDue(mailer(1));
+        await put(5, 1);
+        const taken = await pool.connect();
         vi.useFakeTimers({ toFake: ['setTimeout'] });
-        const options = { deliver: new Receiver().deliver, onRetry: stop.abort.bind(stop) };
-        const ended = mailWith(options, pool).run(mailer(1), stop.signal);
+        const ended = mail.run(mailer(1), stop.signal);
         vi.runOnlyPendingTimers().useRealTimers();
         await ended;
         taken.release();

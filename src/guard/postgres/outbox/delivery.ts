@@ -50,22 +50,24 @@ function boundedDelay(ms: number): number {
   return ms > 0 ? Math.min(Math.ceil(ms), MAX_DELAY_MS) : 0;
 }
 
-/** Makes one attempt, and never rejects. */
-export type Send = (claimed: Claimed, stop: AbortSignal) => Promise<Result>;
+/**
+ * Makes one attempt, and never rejects. The caller and the timeout share `abort`, because `AbortSignal.any` is slow, and
+ * would keep some memory for each message on the signal of a whole tenure.
+ */
+export type Send = (claimed: Claimed, abort: AbortController) => Promise<Result>;
 
 export function senderOf(options: DispatcherOptions, readPayload: ReadPayload): Send {
   const { deliver } = options;
   const limitMs = workTimeoutOf(options);
-  return async (claimed, stop) => {
-    const timeout = new AbortController();
+  return async (claimed, abort) => {
     try {
-      const json = claimed.json ?? (await readPayload(claimed.id, stop));
+      const json = claimed.json ?? (await readPayload(claimed.id, abort.signal));
       const message = messageOf(claimed, json);
-      const sent = deliver(message, AbortSignal.any([timeout.signal, stop]));
+      const sent = deliver(message, abort.signal);
       // Nothing reads the result, so a generator would never run and its message would be lost.
       await withTimeout(Promise.resolve(sent).then(finished), limitMs, () => {
         const error = new Error(`not delivered within ${limitMs} ms`);
-        timeout.abort(error);
+        abort.abort(error);
         return error;
       });
     } catch (error) {

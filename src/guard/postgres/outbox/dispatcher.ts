@@ -10,12 +10,23 @@ import { poolDriver } from '../fenced.js';
 import { checkPool, codeOf, type FencedTransaction, type PostgresPool, warnOfLostConnections } from '../transaction.js';
 import { senderOf, textOf } from './delivery.js';
 import { outboxDomain } from './enqueue.js';
-import { exchange, mayPass, type Request, type Response, type Rules, withAsciiErrors } from './exchange.js';
+import {
+  exchange,
+  exchangeAtOnce,
+  ISOLATION,
+  mayPass,
+  type Request,
+  type Response,
+  type Rules,
+  withAsciiErrors,
+} from './exchange.js';
 import { payloadReader } from './large-payloads.js';
-import { PLACES, runLoop } from './loop.js';
+import { largePlaces, runLoop } from './loop.js';
 import { withGrace } from './stopping.js';
 import type { DispatcherOptions, OutboxDispatcher, ParkedMessage } from './types.js';
 
+export const DEFAULT_CONCURRENCY = 16;
+export const MAX_CONCURRENCY = 1_000;
 export const DEFAULT_RETRY_MS = 3 * 86_400_000;
 /** The SQL needs a count, although the span of a message's retries overrides it. */
 const ATTEMPTS_WITH_SPAN = 10;
@@ -35,7 +46,8 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
   const rules = rulesOf(options);
   const { queue, onParked = warnOfParked(queue), onRetry = warnOfOutage(queue) } = options;
   const send = senderOf(options, payloadReader(pool, queue, SILENCE_MS));
-  const { stopGraceMs = 0 } = options;
+  const { concurrency = DEFAULT_CONCURRENCY, stopGraceMs = 0 } = options;
+  checkRange('concurrency', concurrency, 1, MAX_CONCURRENCY);
   checkRange('stopGraceMs', stopGraceMs, 0, MAX_GRACE_MS);
   const domain = outboxDomain(queue);
   const observe = observerOf(options);
@@ -48,7 +60,7 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
     return lease;
   };
 
-  const driver = poolDriver(pool, 'read committed');
+  const driver = poolDriver(pool, ISOLATION);
   const calls = new FencedCalls();
 
   const attempt = async (lease: FencedLease, request: Request, abandoned?: AbortSignal): Promise<Outcome<Response>> => {
@@ -59,6 +71,10 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
       return response;
     };
     const run = (): Promise<Outcome<Response>> => fencedOutcome(driver, calls.begin(lease), LIMIT_MS, work);
+    if (!calls.begin(lease).isFirst) {
+      const value = await exchangeAtOnce(pool, { lease, limitMs: LIMIT_MS, abandoned }, rules, request);
+      if (value !== undefined) return { status: 'applied', value, earlierIncarnation: undefined };
+    }
     try {
       return await run();
     } catch (error) {
@@ -88,15 +104,23 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
   };
 
   const deliverBatch = async (lease: FencedLease, stop: AbortSignal): Promise<Outcome<number>> => {
-    const done = reported(await transact(lease, { results: [], claim: { wanted: PLACES, large: PLACES, busy: [] } }));
+    const claim = { wanted: concurrency, large: largePlaces(concurrency) };
+    const done = reported(await transact(lease, { results: [], claim }));
     if (done.status !== 'applied') return done;
+    const deliveries = done.value.claimed.map((message) => ({ message, abort: new AbortController() }));
+    const abortAll = (): void => {
+      for (const { abort } of deliveries) abort.abort(stop.reason);
+    };
+    if (stop.aborted) abortAll();
+    stop.addEventListener('abort', abortAll);
     // Wait for the whole batch even if one message fails, so that no query is in flight when this function returns.
     const ends = await Promise.allSettled(
-      done.value.claimed.map(async (message) => {
-        const result = await send(message, stop);
+      deliveries.map(async ({ message, abort }) => {
+        const result = await send(message, abort);
         return reported(await transact(lease, { results: [result] }));
       }),
     );
+    stop.removeEventListener('abort', abortAll);
     for (const end of ends) {
       if (end.status === 'rejected') throw end.reason;
       if (end.value.status !== 'applied') return end.value;
@@ -125,7 +149,7 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
     async run(given, signal) {
       const lease = leaseOf(given);
       const ports = { send, onRetry, exchange: (request: Request) => outlasting(lease, request).then(reported) };
-      const rejection = await withGrace(given, signal, stopGraceMs, (stop) => runLoop(ports, stop));
+      const rejection = await withGrace(given, signal, stopGraceMs, (stop) => runLoop(ports, concurrency, stop));
       if (rejection !== undefined) throw new FenceError(rejection);
     },
   };

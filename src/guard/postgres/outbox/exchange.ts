@@ -1,8 +1,21 @@
 /** The dispatcher's transaction, which records finished deliveries and claims new ones. */
 import { errorMessage } from '../../../base/error-message.js';
+import { leasesJson } from '../../core/fenced-sql.js';
 import { GuardError } from '../../core/guard-error.js';
+import { showsReadOnly } from '../../core/read-only.js';
 import { SetupError } from '../../core/sql-errors.js';
-import { codeOf, type FencedTransaction, literal, type PostgresResult, withSetupAdvice } from '../transaction.js';
+import type { FencedLease } from '../../core/types.js';
+import { borrow, watchUntilGivenBack } from '../borrow.js';
+import {
+  codeOf,
+  CONTENTION,
+  type FencedTransaction,
+  literal,
+  type PostgresConnection,
+  type PostgresPool,
+  type PostgresResult,
+  withSetupAdvice,
+} from '../transaction.js';
 import type { ParkedMessage } from './types.js';
 
 /** A row from `fencing.outbox_claim`. The query casts all columns to text, so the driver's parsers do not matter. */
@@ -39,8 +52,8 @@ export interface Claim {
   readonly wanted: number;
   /** How many of them may be large. */
   readonly large: number;
-  /** The domains that still have a delivery in flight. */
-  readonly busy: readonly string[];
+  /** All domains that still have a delivery in flight under this lease, if the caller knows them. */
+  readonly busy?: readonly string[];
 }
 
 export interface Response {
@@ -48,44 +61,113 @@ export interface Response {
   readonly parked: readonly ParkedMessage[];
 }
 
+interface Terms {
+  readonly lease: FencedLease;
+  readonly limitMs: number;
+  readonly abandoned: AbortSignal | undefined;
+}
+
+export const ISOLATION = 'read committed';
+
 /** The SQLSTATE classes of a lost connection, a standby, contention, a lack of resources, a shutdown and an I/O error. */
 const PASSING_CLASSES = ['08', '25', '40', '53', '55', '57', '58'];
 /** An untrusted certificate, a missing password and a server without TLS have no SQLSTATE either. */
 const TLS_CODES = /CERT|^UNABLE_TO_VERIFY/;
 const SETUP_TEXTS = /^SASL:|does not support SSL/;
 
-/** An SQL condition. A schema without this function would ignore some of the dispatcher's options, such as a pause. */
-export const IS_SCHEMA_CURRENT = "to_regproc('fencing.outbox_stalls') is not null";
+/** An SQL expression that fails on an older schema, which would ignore some options and so never delete a message. */
+export const REQUIRE_SCHEMA = "'fencing.outbox_delete'::regproc";
 
+/** After these errors the transaction has changed nothing, and `fenced` can repeat it or name the reason. */
+const LEFT_TO_FENCED = ['FT009', ...CONTENTION];
+
+/** Runs an exchange in a transaction that has passed its fence. */
 export async function exchange(tx: FencedTransaction, rules: Rules, request: Request): Promise<Response> {
-  const { queue, maxAttempts, retryForMs, keepOrder } = rules;
-  const { results, claim } = request;
+  return responseOf(await resultsOf(tx, statementsOf(rules, request)));
+}
+
+/**
+ * Runs an exchange as a whole transaction in one round trip. Returns undefined, with nothing changed, unless the fence
+ * already has the lease's token. Throws if `abandoned` aborts before the transaction is sent.
+ */
+export async function exchangeAtOnce(
+  pool: PostgresPool,
+  { lease, limitMs, abandoned }: Terms,
+  rules: Rules,
+  request: Request,
+): Promise<Response | undefined> {
   const statements = [
-    ...results.map((result) => markOf(rules, result)),
-    setOptions({ busy: claim?.busy, large_rows: claim?.large, keep_order: keepOrder, retry_for_ms: retryForMs }),
-    `select id::text, domain, token::text, payload::text as json, attempt::text
-      from fencing.outbox_claim(${literal(queue)}, ${claim?.wanted ?? 0}, ${maxAttempts}) where ${String(claim !== undefined)}`,
-    `select coalesce(nullif(current_setting('fencing.outbox_parked', true), ''), '[]') as parked
-      where ${IS_SCHEMA_CURRENT}`,
+    `begin isolation level ${ISOLATION}`,
+    `select from fencing.start_batch(${limitMs}, ${literal(leasesJson([lease]))})`,
+    ...statementsOf(rules, request),
+    'commit',
   ];
+  const connection = await borrow(pool);
+  const state = { reusable: true };
+  const lost = (): void => {
+    state.reusable = false;
+  };
+  const giveBack = watchUntilGivenBack(connection, lost);
+  try {
+    abandoned?.throwIfAborted();
+    const results = await resultsOf(connection, statements);
+    return responseOf(results.slice(0, -1));
+  } catch (error) {
+    await connection.query('rollback').catch(lost);
+    if (LEFT_TO_FENCED.includes(codeOf(error) ?? '')) return undefined;
+    if (showsReadOnly(error)) state.reusable = false;
+    throw error;
+  } finally {
+    giveBack(state);
+  }
+}
+
+function statementsOf(rules: Rules, { results, claim }: Request): string[] {
+  const { queue, maxAttempts, retryForMs, keepOrder } = rules;
+  const delivered = results.filter(({ failure }) => failure === undefined).map(({ claimed }) => claimed.id);
+  return [
+    ...results.flatMap((result) => markOfFailure(rules, result)),
+    setOptions({
+      delivered: delivered.join(' '),
+      busy: claim?.busy,
+      resume: claim?.busy !== undefined,
+      large_rows: claim?.large,
+      keep_order: keepOrder,
+      retry_for_ms: retryForMs,
+    }),
+    `select id::text, domain, token::text, payload::text as json, attempt::text
+      from fencing.outbox_claim(${literal(queue)}, ${claim?.wanted ?? 0}, ${maxAttempts})`,
+    `select current_setting('fencing.outbox_parked') as parked, ${REQUIRE_SCHEMA}`,
+  ];
+}
+
+function markOfFailure({ queue, maxAttempts }: Rules, { claimed, failure }: Result): string[] {
+  if (failure === undefined) return [];
+  const { error, park, retryAfterMs, pauseMs } = failure;
+  return [
+    setOptions({ attempt: claimed.attempt, retry_after_ms: retryAfterMs, pause_ms: pauseMs }),
+    `select fencing.outbox_mark(${literal(queue)}, ${literal(claimed.id)}, ${literal(error)}, ${park ? 0 : maxAttempts})`,
+  ];
+}
+
+async function resultsOf(
+  session: Pick<PostgresConnection, 'query'>,
+  statements: readonly string[],
+): Promise<readonly PostgresResult[]> {
   // The driver returns an array of results for a multi-statement query.
-  const answers = (await withSetupAdvice(tx.query(statements.join('; ')))) as unknown as readonly PostgresResult[];
-  const claimed = answers.at(-2)?.rows as unknown as readonly Claimed[];
-  const report = answers.at(-1)?.rows[0];
-  if (report === undefined) throw outdatedSchemaError();
-  return { claimed, parked: JSON.parse(String(report['parked'])) as ParkedMessage[] };
+  return (await withSetupAdvice(session.query(statements.join('; ')))) as unknown as readonly PostgresResult[];
 }
 
-export function outdatedSchemaError(): SetupError {
-  const message = 'the fencing schema is too old for this dispatcher: run fencepost fence migrate --grant ROLE';
-  return new SetupError('NOT_MIGRATED', message, undefined);
+function responseOf(results: readonly PostgresResult[]): Response {
+  const [claim, report] = results.slice(-2);
+  return {
+    claimed: claim?.rows as unknown as readonly Claimed[],
+    parked: JSON.parse(String(report?.rows[0]?.['parked'])) as ParkedMessage[],
+  };
 }
 
-function markOf({ queue, maxAttempts }: Rules, { claimed, failure }: Result): string {
-  const message = `${literal(queue)}, ${literal(claimed.id)}`;
-  if (failure === undefined) return `select fencing.outbox_mark(${message})`;
-  const options = setOptions({ retry_after_ms: failure.retryAfterMs, pause_ms: failure.pauseMs });
-  return `${options}; select fencing.outbox_mark(${message}, ${literal(failure.error)}, ${failure.park ? 0 : maxAttempts})`;
+export function setOptions(options: object): string {
+  return `set local fencing.outbox_options = ${literal(JSON.stringify(options))}`;
 }
 
 /** Returns the request with errors that a database in any encoding can store. */
@@ -101,10 +183,6 @@ function asciiOf(text: string): string {
   return text
     .replaceAll('…', '...')
     .replace(/\P{ASCII}/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16) ?? ''}}`);
-}
-
-export function setOptions(options: object): string {
-  return `set local fencing.outbox_options = ${literal(JSON.stringify(options))}`;
 }
 
 /** Whether a database error can end by itself. The driver's errors for a lost connection have no SQLSTATE. */

@@ -5,10 +5,8 @@ import type { Send } from './delivery.js';
 import type { Claim, Request, Response, Result } from './exchange.js';
 import type { Stop } from './stopping.js';
 
-/** The maximum number of concurrent deliveries, each from a different domain. */
-export const PLACES = 16;
-/** Large messages leave some places free, so that small ones never wait for their transfer. */
-const LARGE_PLACES = 12;
+/** Bounds the memory of the payloads in flight, and the queue for their transfer. */
+const MAX_LARGE_PLACES = 12;
 /** A dispatcher without a free place still claims this often. After 30 s, `outbox status` would report that it is gone. */
 const HEARTBEAT_MS = 10_000;
 const POLL_MS = 500;
@@ -21,13 +19,21 @@ interface Ports {
   readonly onRetry: (error: unknown, outageMs: number) => void;
 }
 
-export async function runLoop(ports: Ports, stop: Stop): Promise<Stale | Rejected | undefined> {
-  const flights = new Flights(ports.send, stop);
+/** Large messages leave a quarter of the places free, so that small ones never wait for their transfer. */
+export function largePlaces(places: number): number {
+  const threeQuarters = Math.floor((3 * places) / 4);
+  return Math.max(1, Math.min(threeQuarters, MAX_LARGE_PLACES));
+}
+
+/** `places` is the maximum number of concurrent deliveries, each from a different domain. */
+export async function runLoop(ports: Ports, places: number, stop: Stop): Promise<Stale | Rejected | undefined> {
+  const flights = new Flights(ports.send, places, stop);
   let servedAt = performance.now();
   let exchangedAt = servedAt;
   try {
     while (!flights.isOver) {
-      const { results, vacancy } = flights;
+      const results = [...flights.results];
+      const { vacancy } = flights;
       const isClaimDue = vacancy.wanted > 0 || performance.now() - exchangedAt >= HEARTBEAT_MS;
       const claims = isClaimDue && !stop.claims.aborted;
       if (claims || results.length > 0) {
@@ -63,14 +69,16 @@ interface Flight {
 
 /** The deliveries in flight, and the results that the database does not know yet. */
 class Flights {
-  results: readonly Result[] = [];
+  readonly results: Result[] = [];
   readonly #byDomain = new Map<string, Flight>();
   readonly #send: Send;
+  readonly #places: number;
   readonly #stop: Stop;
   #wake: (() => void) | undefined;
 
-  constructor(send: Send, stop: Stop) {
+  constructor(send: Send, places: number, stop: Stop) {
     this.#send = send;
+    this.#places = places;
     this.#stop = stop;
     stop.claims.addEventListener('abort', this.#interrupt);
     stop.deliveries.addEventListener('abort', this.#abort);
@@ -86,19 +94,18 @@ class Flights {
   get vacancy(): Claim {
     const busy = [...this.#byDomain.keys()];
     const large = [...this.#byDomain.values()].filter(({ isLarge }) => isLarge);
-    return { wanted: PLACES - busy.length, large: LARGE_PLACES - large.length, busy };
+    return { wanted: this.#places - busy.length, large: largePlaces(this.#places) - large.length, busy };
   }
 
   /** Forgets the results that are recorded, and starts the new deliveries. */
   replace(recorded: readonly Result[], { claimed }: Response): void {
-    this.results = this.results.slice(recorded.length);
+    this.results.splice(0, recorded.length);
     for (const message of claimed) {
-      // `AbortSignal.any` on the signal of a whole tenure would keep some memory for each message.
       const stop = new AbortController();
       if (this.#stop.deliveries.aborted) stop.abort(this.#stop.deliveries.reason);
-      const ended = this.#send(message, stop.signal).then((result) => {
+      const ended = this.#send(message, stop).then((result) => {
         this.#byDomain.delete(message.domain);
-        this.results = [...this.results, result];
+        this.results.push(result);
         this.#wake?.();
       });
       this.#byDomain.set(message.domain, { stop, ended, isLarge: message.json === null });

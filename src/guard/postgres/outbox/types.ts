@@ -42,11 +42,12 @@ export interface DispatcherOptions extends WorkTimeOptions, ObserverOptions {
    * Delivers one message. It must resolve only once the receiver has durably accepted the message.
    *
    * If it throws, the error is stored with the message and the delivery is retried. The delay starts at one second and
-   * doubles up to five minutes. `signal` aborts when `workTimeoutMs` expires or the dispatcher is stopped. Up to 16
-   * messages, each from a different domain, are delivered concurrently. A {@link DeliveryError} lengthens the delay,
-   * pauses the queue, or parks the message at once.
+   * doubles up to five minutes. `signal` aborts when `workTimeoutMs` expires or the dispatcher is stopped. A
+   * {@link DeliveryError} lengthens the delay, pauses the queue, or parks the message at once.
    */
   readonly deliver: (message: StoredMessage, signal: AbortSignal) => Promise<void>;
+  /** How many messages are delivered at once, each from a different domain: an integer from 1 to 1 000. Default: 16. */
+  readonly concurrency?: number;
   /** Replaces `retryForMs`: the number of attempts after which a message is parked, an integer from 1 to 1 000. */
   readonly maxAttempts?: number;
   /**
@@ -77,7 +78,7 @@ export interface DispatcherOptions extends WorkTimeOptions, ObserverOptions {
 /** Delivers the messages of one queue. Its methods need a lease on the queue's {@link outboxDomain}. */
 export interface OutboxDispatcher {
   /**
-   * Delivers one batch of due messages: at most one per domain, and 16 in total. The result's `value` is
+   * Delivers one batch of due messages: at most one per domain, and `concurrency` in total. The result's `value` is
    * the number of deliveries attempted, including failed ones; 0 means that no message was due.
    *
    * Throws a `GuardError` if the lease is stale or rejected, and the next dispatcher may then send the last batch

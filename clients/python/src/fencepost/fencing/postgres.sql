@@ -47,7 +47,7 @@ end if;
 <<definitions>>
 begin
 if pg_catalog.to_regproc('fencing.is_installed') is not null then
-  exit definitions when fencing.is_installed('8430b850b8a53b1d88c6b8d63b72691778ebdb3222ad2501803fd10252c40223',
+  exit definitions when fencing.is_installed('73261d93650f6b0e67563cb13d15ff9f04c473d193b6e3dad7634296c76dc2be',
     'is_installed alter_briefly compatible_from tenure_id publish_deadline limit_transaction limit_work evict
     full_issuer floor_of rejects_raise flush rely_on try_advance check_snapshot add_snapshot_trigger
     drop_old_constraints claims_in store_claims set_claim claim_of connection_lease claim_for_write claims
@@ -218,6 +218,12 @@ begin
   if current_setting('transaction_timeout', true) = '0' then
     return set_config('transaction_timeout', ms::text, true)
       || set_config('fencing.deadline', (date_part('epoch', clock_timestamp()) + ms / 1000::float8)::text, true) is not null;
+  elsif concat(current_setting('statement_timeout'), current_setting('idle_in_transaction_session_timeout'),
+    current_setting('transaction_timeout', true), current_setting('fencing.deadline', true)) = '00' then
+    -- The same case before PostgreSQL 17, which lacks the third setting.
+    return concat(set_config('statement_timeout', ms::text, true), set_config('idle_in_transaction_session_timeout', ms::text, true),
+      fencing.publish_deadline(set_config('fencing.deadline',
+        (date_part('epoch', clock_timestamp()) + ms / 1000::float8)::text, true)::numeric)) is not null;
   end if;
   declare
     statement_limit text := current_setting('statement_timeout');
@@ -1214,12 +1220,12 @@ end if;
 <<definitions>>
 begin
 if pg_catalog.to_regproc('fencing.is_installed') is not null then
-  exit definitions when fencing.is_installed('07de5791390e35814bb3a1e91b17bcf657ce0e433de4e20ea9bd101693c2e4b8',
+  exit definitions when fencing.is_installed('7181763ad2d456a0ab8d06081491de49443745c6770d4fa2121a96485cf2cdb0',
     'outbox_keep_turn outbox_add_turns outbox_token outbox_queue_problem outbox_put enqueue outbox_setting
-    outbox_report outbox_park outbox_pause_end outbox_heartbeat outbox_head outbox_end_turn outbox_claim
-    outbox_mark outbox_status outbox_failures outbox_note outbox_overdue outbox_stalls outbox_retry outbox
-    outbox_turn outbox_large outbox_queue outbox_pending outbox_blocking outbox_turn_due outbox_set_aside added
-    changed removed');
+    outbox_report outbox_give_up outbox_pause_end outbox_heartbeat outbox_next outbox_requeue outbox_delete
+    outbox_claim outbox_mark outbox_status outbox_failures outbox_note outbox_overdue outbox_stalls outbox_retry
+    outbox outbox_turn outbox_large outbox_queue outbox_pending outbox_blocking outbox_turn_due outbox_set_aside
+    added changed removed');
 end if;
 
 -- Delivered messages are deleted. The states of the others:
@@ -1238,7 +1244,7 @@ create table if not exists fencing.outbox (
   cancel_if_superseded boolean not null,
   created_at timestamptz not null default pg_catalog.clock_timestamp(),
   state text not null default 'pending' check (state in ('pending', 'parked', 'cancelled')),
-  -- The number of claims, and the dispatcher's token in the latest one.
+  -- The number of claims, and the dispatcher's token in the latest one until its failure is marked.
   attempts integer not null default 0,
   claimed_by bigint,
   retry_at timestamptz not null default pg_catalog.clock_timestamp(),
@@ -1411,10 +1417,14 @@ $$;
 
 -- outbox_claim and outbox_mark read further options from the JSON in the setting fencing.outbox_options, and add the
 -- messages that they park to fencing.outbox_parked. New signatures would escape the grants and revocations of the old.
+--   delivered       The ids of delivered messages, separated by spaces. A claim first deletes them.
 --   busy            The domains with a delivery in flight, which a claim skips.
+--   resume          Whether `busy` is complete. The dispatcher has then never received any other unmarked claim of its
+--                   token, so repeating that claim is no new attempt.
 --   keep_order      Whether a claimed message blocks its domain even when it is parked.
 --   retry_for_ms    How long a claimed message is retried. It replaces max_attempts.
---   retry_after_ms  The shortest delay for the message that is marked as failed.
+--   attempt         The attempt that is marked as failed. A mark that arrives during a later one changes nothing.
+--   retry_after_ms  The shortest delay after that failure.
 --   pause_ms        How long no message of the queue is claimed after that failure.
 --   large_rows      How many of the claimed messages may be large. The claim then returns null for their payloads.
 --   payload_of      The id of such a message. outbox_claim only returns it with its payload. That needs no fence, so a
@@ -1428,12 +1438,19 @@ create or replace function fencing.outbox_report(parked jsonb) returns text lang
   select set_config('fencing.outbox_parked', (coalesce(fencing.outbox_setting('parked'), '[]') || parked)::text, true)
 $$;
 
-create or replace function fencing.outbox_park(message fencing.outbox, cause text) returns void language plpgsql as $$
+-- Parks messages and reports them. With a null `keeps_order`, each keeps the rule under which it was claimed.
+create or replace function fencing.outbox_give_up(positions bigint[], keeps_order boolean) returns void
+language plpgsql as $$
+declare
+  report jsonb;
 begin
-  update fencing.outbox o set state = 'parked', error = cause, keep_order = message.keep_order
-    where o.position = message.position;
-  perform fencing.outbox_report(
-    jsonb_build_object('id', message.id, 'domain', message.domain, 'attempts', message.attempts, 'error', cause));
+  with parked as (
+    update fencing.outbox o set state = 'parked', keep_order = coalesce(keeps_order, o.keep_order),
+        error = coalesce(o.error, 'claimed, and no dispatcher lived to mark it')
+      where o.position = any(positions) returning o.id, o.domain, o.attempts, o.error
+  )
+  select jsonb_agg(p) into report from parked p;
+  perform fencing.outbox_report(report);
 end
 $$;
 
@@ -1448,11 +1465,7 @@ $$;
 
 -- Records that a dispatcher serves the queue.
 create or replace function fencing.outbox_heartbeat(queue text) returns void language plpgsql as $$
-declare
-  previous timestamptz;
 begin
-  select q.served_at into previous from fencing.outbox_queue q where q.queue = outbox_heartbeat.queue;
-  if clock_timestamp() - previous between interval '0' and interval '10 seconds' then return; end if;
   -- Concurrent claims must not wait for each other.
   if not pg_try_advisory_xact_lock(1718969207, hashtext(queue)) then return; end if;
   insert into fencing.outbox_queue (queue, served_at) values (outbox_heartbeat.queue, clock_timestamp())
@@ -1460,37 +1473,99 @@ begin
 end
 $$;
 
--- Returns the position and the id of a domain's oldest pending message. Returning its payload would copy all of it.
--- With an equality, the planner may search the whole primary key.
-create or replace function fencing.outbox_head(turn fencing.outbox_turn, out head fencing.outbox) language plpgsql as $$
+-- Left over from earlier versions.
+drop function if exists fencing.outbox_park(fencing.outbox, text);
+drop function if exists fencing.outbox_end_turn(fencing.outbox_turn, boolean);
+drop function if exists fencing.outbox_head(fencing.outbox_turn);
+
+-- Returns a domain's oldest pending message, and when it is due. A parked message that keeps the order blocks it.
+-- The planner inlines this function. With an equality for the domain, it may search the whole primary key.
+create or replace function fencing.outbox_next(of_queue text, of_domain text)
+returns table (location tid, id uuid, "position" bigint, due_at timestamptz) language sql stable as $$
+  select o.ctid, o.id, o.position, coalesce((
+      select 'infinity'::timestamptz from fencing.outbox p
+      where p.queue = o.queue and p.domain = o.domain and p.state = 'parked' and p.keep_order
+        and (p.position < o.position) is true limit 1), o.retry_at)
+  from fencing.outbox o
+  where o.queue = of_queue and o.domain between of_domain and of_domain and o.state = 'pending'
+  order by o.domain, o.position limit 1
+$$;
+
+-- Lets each domain queue again for its next message, behind the others and with one turn. A domain without a message
+-- loses its turns. This function waits for no lock, so a turn on which an open producer relies stays.
+create or replace function fencing.outbox_requeue(of_queue text, domains text[]) returns void language plpgsql as $$
+declare
+  moment timestamptz := clock_timestamp();
+  -- The turns that move, with their new values.
+  moved tid[];
+  positions bigint[];
+  times timestamptz[];
+  idle tid[];
+  has_spares boolean;
 begin
-  select o.position, o.id into head.position, head.id from fencing.outbox o
-    where o.queue = turn.queue and o.domain between turn.domain and turn.domain and o.state = 'pending'
-    order by o.domain, o.position limit 1;
+  select array_agg(t.ctid) filter (where n.position is not null), array_agg(n.position) filter (where n.position is not null),
+      array_agg(n.due_at) filter (where n.position is not null), array_agg(t.ctid) filter (where n.position is null),
+      bool_or(t.number > 1)
+    into moved, positions, times, idle, has_spares
+    from unnest(domains) d (domain)
+    left join lateral fencing.outbox_next(of_queue, d.domain) n on true
+    cross join unnest(case when n.position is null
+      then array(select t.ctid from fencing.outbox_turn t
+        where t.queue = of_queue and t.domain = d.domain limit 100000 for update skip locked)
+      else array(select t.ctid from fencing.outbox_turn t
+        where t.queue = of_queue and t.domain = d.domain limit 100000 for no key update skip locked)
+      end) with ordinality t (ctid, number);
+
+  if has_spares then
+    delete from fencing.outbox_turn where ctid = any(array(select t.ctid from fencing.outbox_turn t
+      where t.ctid = any(array(select unnest((array_agg(distinct m.turn))[2:])
+        from unnest(moved, positions) m (turn, position) group by m.position))
+      for update skip locked));
+  end if;
+  if moved is not null then
+    -- The limit bounds the delay after a change that missed this turn.
+    update fencing.outbox_turn t
+      set position = positions[i], due_at = least(greatest(times[i], moment), moment + interval '5 minutes')
+      from generate_subscripts(moved, 1) i where t.ctid = moved[i];
+  end if;
+  if idle is null then return; end if;
+
+  -- An older snapshot misses a producer that committed just before the lock, so a later transaction looks once more.
+  if current_setting('transaction_isolation') <> 'read committed' then
+    insert into fencing.outbox_turn (queue, domain, due_at)
+      select distinct t.queue, t.domain, moment from fencing.outbox_turn t
+      where t.ctid = any(idle) and (t.position is not null or t.due_at >= transaction_timestamp());
+  end if;
+  -- At read committed, this new statement sees that commit.
+  delete from fencing.outbox_turn t
+    where t.ctid = any(idle) and (select n.position from fencing.outbox_next(of_queue, t.domain) n) is null;
 end
 $$;
 
--- Ends the turn of a domain that seems to have no message, unless a producer relies on that turn.
-create or replace function fencing.outbox_end_turn(turn fencing.outbox_turn, merged boolean) returns void
+-- Deletes the delivered messages that are pending under this token's claim. Returns whether there were any.
+create or replace function fencing.outbox_delete(of_queue text, by_token bigint, ids uuid[]) returns boolean
 language plpgsql as $$
+declare
+  domains text[];
 begin
-  perform from fencing.outbox_turn t where (t.queue, t.domain, t.id) = (turn.queue, turn.domain, turn.id)
-    for update skip locked;
-  -- A producer may have committed just before the lock.
-  if not found or (fencing.outbox_head(turn)).id is not null then return; end if;
-  delete from fencing.outbox_turn t where (t.queue, t.domain, t.id) = (turn.queue, turn.domain, turn.id);
-  -- An older snapshot misses that commit, so a later transaction looks once more.
-  if current_setting('transaction_isolation') <> 'read committed'
-    and (merged or turn.position is not null or turn.due_at >= transaction_timestamp()) then
-    insert into fencing.outbox_turn (queue, domain, due_at) values (turn.queue, turn.domain, clock_timestamp());
-  end if;
+  with deleted as (
+    delete from fencing.outbox o
+    where o.id = any(ids) and (o.queue = of_queue and o.claimed_by = by_token and o.state = 'pending') is true
+    returning o.domain
+  )
+  select array_agg(d.domain) into domains from deleted d;
+  if domains is null then return false; end if;
+  perform fencing.outbox_requeue(of_queue, domains);
+  return true;
 end
 $$;
 
 -- Claims the due messages of a queue. Only the oldest pending message of each domain is eligible, which preserves the
 -- order. A claim counts as an attempt. A message that is still pending after `max_attempts` claims is parked.
 -- A claim ends once it has returned 1 MiB or a large payload, so that the transfer fits the transaction's time limit.
--- The planner's settings keep a plan that was made for an empty queue fit for a backlog.
+--
+-- Each round reads as many turns as messages are still wanted, sorts them into sets, and changes each set with one
+-- statement. The planner's settings keep a plan that was made for an empty queue fit for a backlog.
 create or replace function fencing.outbox_claim(
   queue text, max_rows integer, max_attempts integer,
   out id uuid, out domain text, out token bigint, out payload jsonb, out attempt integer
@@ -1500,21 +1575,22 @@ set plan_cache_mode = force_generic_plan as $$
 #variable_conflict use_column
 declare
   large_bytes constant integer := 256 * 1024;
-  by_token bigint;
   options jsonb := fencing.outbox_setting('options');
-  skipped text[] := array(select jsonb_array_elements_text(options -> 'busy'));
+  by_token bigint;
+  resumed_token bigint;
+  keeps_order boolean := options ->> 'keep_order';
+  retry_for interval := (options ->> 'retry_for_ms')::bigint * interval '1 ms';
+  large_rows integer := options ->> 'large_rows';
+  bytes_left integer := 1024 * 1024;
   -- A long run of cancelled messages must not exceed the transaction's time limit. The next claim continues it.
   ends_at timestamptz := clock_timestamp() + interval '1 second';
-  moment timestamptz;
-  turn fencing.outbox_turn;
-  head fencing.outbox;
-  merged boolean;
-  successor bigint;
-  large_rows integer := options ->> 'large_rows';
+  skipped text[];
+  delivered uuid[] := string_to_array(options ->> 'delivered', ' ');
   has_large_waiting boolean;
-  bytes_left integer := 1024 * 1024;
-  bytes integer;
-  omits_payload boolean;
+  lacks_turns boolean;
+  last_served timestamptz;
+  pause_end timestamptz;
+  was text;
 begin
   if options ->> 'payload_of' is not null then
     return query select o.id, o.domain, o.token, o.payload, o.attempts from fencing.outbox o
@@ -1522,79 +1598,120 @@ begin
     return;
   end if;
   by_token := fencing.outbox_token('outbox/' || outbox_claim.queue, 'outbox_claim');
-  perform fencing.outbox_report('[]');
-  delete from fencing.outbox_turn t where t.queue = '';
-  if found then perform fencing.outbox_add_turns(); end if;
-  perform fencing.outbox_heartbeat(outbox_claim.queue);
-  if fencing.outbox_pause_end(outbox_claim.queue) is not null then return; end if;
-  has_large_waiting := exists (select from fencing.outbox_large l where l.queue = outbox_claim.queue);
+  if (options ->> 'resume')::boolean then resumed_token := by_token; end if;
+  was := fencing.outbox_report('[]');
+  select array(select jsonb_array_elements_text(options -> 'busy')),
+      exists (select from fencing.outbox_large l where l.queue = outbox_claim.queue),
+      exists (select from fencing.outbox_turn t where t.queue = ''),
+      q.served_at, q.paused_until
+    into skipped, has_large_waiting, lacks_turns, last_served, pause_end
+    from (select) one left join fencing.outbox_queue q on q.queue = outbox_claim.queue;
+  if delivered <> '{}' then was := fencing.outbox_delete(outbox_claim.queue, by_token, delivered); end if;
+  if lacks_turns then
+    delete from fencing.outbox_turn t where t.queue = '';
+    if found then perform fencing.outbox_add_turns(); end if;
+  end if;
+  if (clock_timestamp() - last_served between interval '0' and interval '10 seconds') is not true then
+    perform fencing.outbox_heartbeat(outbox_claim.queue);
+  end if;
+  if pause_end > clock_timestamp() and fencing.outbox_pause_end(outbox_claim.queue) is not null then return; end if;
+
   while coalesce(max_rows, 1) > 0 and bytes_left > 0 and clock_timestamp() < ends_at loop
-    moment := clock_timestamp();
-    select * into turn from fencing.outbox_turn t
-      where t.queue = outbox_claim.queue and t.due_at <= moment and t.due_at < 'infinity' and t.domain <> all(skipped)
-        and (large_rows is distinct from 0
-          or not exists (select from fencing.outbox_large l where l.queue = t.queue and l.domain = t.domain))
-      order by t.due_at limit 1 for no key update skip locked;
-    exit when not found;
-    if has_large_waiting then
-      delete from fencing.outbox_large l where l.queue = turn.queue and l.domain = turn.domain;
-    end if;
-    delete from fencing.outbox_turn where ctid = any(array(select t.ctid from fencing.outbox_turn t
-      where t.queue = turn.queue and t.domain = turn.domain and t.id <> turn.id limit 100000 for update skip locked));
-    merged := found;
+    declare
+      moment timestamptz := clock_timestamp();
+      turn record;
+      bytes integer;
+      claimed_rows integer;
+      -- Domains.
+      visited text[];
+      requeued text[];
+      deferred text[];
+      -- Messages. A domain with two turns can add the same one twice.
+      cancelled bigint[];
+      parked bigint[];
+      claimed tid[];
+      omitted bigint[] := '{}';
+    begin
+      for turn in
+        select t.domain, m.ctid, m.position, m.payload, case
+            when n.position is null then 'empty'
+            when m.state is distinct from 'pending' then 'locked'
+            when m.cancel_if_superseded and m.token < (select f.token from fencing.fence f where f.domain = m.domain)
+              then 'superseded'
+            when m.attempts >= max_attempts and m.give_up_at is null and retry_for is null
+              and (m.claimed_by = resumed_token) is not true then 'exhausted'
+            when m.position is distinct from t.position or greatest(n.due_at, m.retry_at) > t.due_at then 'early'
+            else 'due' end as verdict
+        from (
+          select t.domain, t.position, t.due_at from fencing.outbox_turn t
+          where t.queue = outbox_claim.queue and t.due_at <= moment and t.due_at < 'infinity'
+            and t.domain not in (select unnest(skipped))
+            and (large_rows is distinct from 0
+              or not exists (select from fencing.outbox_large l where l.queue = t.queue and l.domain = t.domain))
+          order by t.due_at limit max_rows for no key update skip locked
+        ) t
+        left join lateral fencing.outbox_next(outbox_claim.queue, t.domain) n on true
+        -- An operator's open transaction may hold the message.
+        left join lateral (select o.ctid, o.* from fencing.outbox o where o.ctid = n.location for update skip locked) m on true
+      loop
+        visited := visited || turn.domain;
+        case turn.verdict
+          when 'due' then
+            -- The stored size costs nothing to read, but compression can hide a large text.
+            bytes := case when pg_column_size(turn.payload) > large_bytes then pg_column_size(turn.payload)
+              else octet_length(turn.payload::text) end;
+            if bytes <= large_bytes or large_rows is null then
+              bytes_left := case when bytes > large_bytes then 0 else bytes_left - bytes end;
+            elsif large_rows > 0 then
+              large_rows := large_rows - 1;
+              omitted := omitted || turn.position;
+            else
+              deferred := deferred || turn.domain;
+              continue;
+            end if;
+            claimed := claimed || turn.ctid;
+          when 'superseded' then cancelled := cancelled || turn.position;
+          when 'exhausted' then parked := parked || turn.position;
+          when 'early', 'empty' then requeued := requeued || turn.domain;
+          when 'locked' then null;
+        end case;
+        if turn.verdict in ('due', 'empty', 'locked') then skipped := skipped || turn.domain; end if;
+        exit when bytes_left <= 0 or clock_timestamp() >= ends_at;
+      end loop;
+      exit when visited is null;
 
-    head := fencing.outbox_head(turn);
-    if head.id is null then
-      perform fencing.outbox_end_turn(turn, merged);
-    else
-      -- An operator's open transaction may hold the message.
-      select * into head from fencing.outbox o where o.position = head.position for update skip locked;
-    end if;
-    if head.state is distinct from 'pending' then
-      skipped := skipped || turn.domain;
-      continue;
-    end if;
-
-    select f.token into successor from fencing.fence f where head.cancel_if_superseded and f.domain = head.domain;
-    if exists (select from fencing.outbox o where o.queue = head.queue and o.domain = head.domain
-      and o.state = 'parked' and o.keep_order and (o.position < head.position) is true) then
-      head.retry_at := 'infinity';
-    end if;
-    if successor > head.token then
-      update fencing.outbox o set state = 'cancelled', error = concat(
-          format('superseded by token %s before it was claimed', successor),
-          -- An earlier attempt may have reached the receiver.
-          case when o.attempts > 0 then format(' again, after %s attempts', o.attempts) end, ': ' || o.error)
-        where o.position = head.position;
-    elsif head.attempts >= max_attempts and head.give_up_at is null and options ->> 'retry_for_ms' is null then
-      head.keep_order := coalesce((options ->> 'keep_order')::boolean, head.keep_order);
-      perform fencing.outbox_park(head, coalesce(head.error, 'claimed, and no dispatcher lived to mark it'));
-    elsif head.position is distinct from turn.position or head.retry_at > turn.due_at then
-      -- The domain queues again behind the others. The limit bounds the delay after a change that missed this turn.
-      update fencing.outbox_turn t set position = head.position,
-          due_at = least(greatest(head.retry_at, moment), moment + interval '5 minutes')
-        where (t.queue, t.domain, t.id) = (turn.queue, turn.domain, turn.id);
-    else
-      -- The stored size costs nothing to read, but compression can hide a large text.
-      bytes := pg_column_size(head.payload);
-      if bytes <= large_bytes then bytes := octet_length(head.payload::text); end if;
-      omits_payload := bytes > large_bytes and large_rows is not null;
-      if omits_payload and large_rows = 0 then
-        insert into fencing.outbox_large values (turn.queue, turn.domain) on conflict do nothing;
-        continue;
-      elsif omits_payload then
-        large_rows := large_rows - 1;
-      else
-        bytes_left := case when bytes > large_bytes then 0 else bytes_left - bytes end;
+      if has_large_waiting then
+        delete from fencing.outbox_large l where l.queue = outbox_claim.queue and l.domain = any(visited);
       end if;
-      return query update fencing.outbox o set attempts = o.attempts + 1, claimed_by = by_token,
-          keep_order = coalesce((options ->> 'keep_order')::boolean, o.keep_order),
-          give_up_at = coalesce(o.give_up_at, moment + (options ->> 'retry_for_ms')::bigint * interval '1 ms')
-        where o.position = head.position
-        returning o.id, o.domain, o.token, case when not omits_payload then o.payload end, o.attempts;
-      skipped := skipped || turn.domain;
-      max_rows := max_rows - 1;
-    end if;
+      if deferred is not null then
+        insert into fencing.outbox_large select outbox_claim.queue, unnest(deferred) on conflict do nothing;
+      end if;
+      if cancelled is not null then
+        update fencing.outbox o set state = 'cancelled', error = concat(
+            format('superseded by token %s before it was claimed', fencing.highest(o.domain)),
+            -- An earlier attempt may have reached the receiver.
+            case when o.attempts > 0 then format(' again, after %s attempts', o.attempts) end, ': ' || o.error)
+          where o.position = any(cancelled);
+      end if;
+      if parked is not null then
+        perform fencing.outbox_give_up(parked, keeps_order);
+      end if;
+      if requeued is not null then
+        perform fencing.outbox_requeue(outbox_claim.queue, requeued);
+      end if;
+      if claimed is not null then
+        return query update fencing.outbox o
+          set attempts = case when o.claimed_by = resumed_token then greatest(o.attempts, 1) else o.attempts + 1 end,
+            claimed_by = by_token, keep_order = coalesce(keeps_order, o.keep_order),
+            give_up_at = coalesce(o.give_up_at, moment + retry_for)
+          where o.ctid = any(claimed)
+          returning o.id, o.domain, o.token, case when o.position <> all(omitted) then o.payload end, o.attempts;
+        get diagnostics claimed_rows = row_count;
+        max_rows := max_rows - claimed_rows;
+      end if;
+      -- With every turn claimed, the round has either met the limit or run out of turns.
+      exit when claimed_rows = cardinality(visited);
+    end;
   end loop;
 end
 $$;
@@ -1604,8 +1721,11 @@ $$;
 -- A `max_attempts` of 0 always parks it. Returns false if the message is not pending under this token's claim.
 create or replace function fencing.outbox_mark(
   queue text, id uuid, error text default null, max_attempts integer default 10
-) returns boolean language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off as $$
+) returns boolean language plpgsql security definer set search_path = pg_catalog, pg_temp
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off set jit = off
+set plan_cache_mode = force_generic_plan as $$
 declare
+  options jsonb := fencing.outbox_setting('options');
   by_token bigint := fencing.outbox_token('outbox/' || outbox_mark.queue, 'outbox_mark');
   message fencing.outbox;
   delay interval;
@@ -1613,20 +1733,19 @@ declare
   failed_at timestamptz;
 begin
   perform fencing.outbox_report('[]');
+  if outbox_mark.error is null then return fencing.outbox_delete(outbox_mark.queue, by_token, array[outbox_mark.id]); end if;
   select * into message from fencing.outbox o where o.id = outbox_mark.id for update;
-  if (message.queue, message.claimed_by, message.state) is distinct from (outbox_mark.queue, by_token, 'pending') then
+  if (message.queue, message.claimed_by, message.state) is distinct from (outbox_mark.queue, by_token, 'pending')
+    or message.attempts <> (options ->> 'attempt')::integer then
     return false;
-  elsif outbox_mark.error is null then
-    delete from fencing.outbox o where o.position = message.position;
-    return true;
   end if;
   delay := make_interval(secs => least(2.0 ^ least(message.attempts - 1, 9), 300));
   -- Jitter spreads the retries after an outage. It would shorten the span that a number of attempts covers.
   if message.give_up_at is not null then delay := delay * (1 - random() / 4); end if;
-  delay := greatest(delay, (fencing.outbox_setting('options') ->> 'retry_after_ms')::bigint * interval '1 ms');
-  pause := (fencing.outbox_setting('options') ->> 'pause_ms')::bigint * interval '1 ms';
+  delay := greatest(delay, (options ->> 'retry_after_ms')::bigint * interval '1 ms');
+  pause := (options ->> 'pause_ms')::bigint * interval '1 ms';
   failed_at := clock_timestamp();
-  update fencing.outbox o set error = outbox_mark.error, retry_at = failed_at + greatest(delay, pause)
+  update fencing.outbox o set error = outbox_mark.error, claimed_by = null, retry_at = failed_at + greatest(delay, pause)
     where o.position = message.position;
   if pause > interval '0' then
     insert into fencing.outbox_queue (queue, paused_until, paused_by) values (message.queue, failed_at + pause, message.id)
@@ -1635,7 +1754,7 @@ begin
       where excluded.paused_until > coalesce(fencing.outbox_pause_end(message.queue), failed_at);
   end if;
   if max_attempts = 0 or coalesce(message.give_up_at <= clock_timestamp(), message.attempts >= max_attempts) then
-    perform fencing.outbox_park(message, outbox_mark.error);
+    perform fencing.outbox_give_up(array[message.position], null);
   end if;
   return true;
 end
@@ -1677,7 +1796,7 @@ create or replace function fencing.outbox_overdue(only_queue text, out cause tex
 returns setof record language plpgsql as $$
 declare
   turn fencing.outbox_turn;
-  head fencing.outbox;
+  head record;
   backend integer;
 begin
   select * into turn from fencing.outbox_turn t
@@ -1685,7 +1804,7 @@ begin
       and exists (select from fencing.outbox o where o.queue = t.queue and o.domain = t.domain and o.state = 'pending')
     order by t.due_at limit 1;
   if not found then return; end if;
-  head := fencing.outbox_head(turn);
+  select * into head from fencing.outbox_next(turn.queue, turn.domain);
 
   -- The dispatcher locks messages too, and its lock of the queue's fence identifies it.
   with locks as materialized (select * from pg_locks where granted)
@@ -1764,8 +1883,8 @@ end definitions;
 
 perform fencing.outbox_add_turns();
 perform fencing.own_like('fencing.outbox_claim', false, 'outbox_turn', 'outbox_keep_turn', 'outbox_setting',
-  'outbox_report', 'outbox_park', 'outbox_head', 'outbox_end_turn', 'outbox_add_turns', 'outbox_large', 'outbox_queue',
-  'outbox_pause_end', 'outbox_heartbeat', 'outbox_overdue');
+  'outbox_report', 'outbox_give_up', 'outbox_next', 'outbox_requeue', 'outbox_delete', 'outbox_add_turns', 'outbox_large',
+  'outbox_queue', 'outbox_pause_end', 'outbox_heartbeat', 'outbox_overdue');
 perform fencing.own_like('fencing.outbox_claim', true, 'outbox_status', 'outbox_failures', 'outbox_note');
 perform fencing.own_like('fencing.outbox_status', true, 'outbox_stalls');
 perform fencing.own_like('fencing.outbox_put', true, 'enqueue', 'outbox_queue_problem');
