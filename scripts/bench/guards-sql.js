@@ -15,11 +15,14 @@ const SET = 'balance = balance + 1';
 const WRITERS = 16;
 const BASES = { 'cost against plain': 'plain update', 'against begin … commit': 'plain update in begin … commit' };
 
-/** @returns {Promise<{ kind: any, server: any }>} */
-export async function startPostgres() {
+/**
+ * With `prefersNewer`, starts the server in `FENCEPOST_POSTGRES_BIN` if that is set.
+ * @returns {Promise<{ kind: any, server: any }>}
+ */
+export async function startPostgres({ prefersNewer = false } = {}) {
   /** @type {{ module: any }} */
   const { module } = await runnerImport('./test/support/third-party/postgres.ts');
-  const kind = found(module.POSTGRES, 'bin');
+  const kind = found([...(prefersNewer ? [module.NEWER_POSTGRES] : []), ...module.POSTGRES], 'bin');
   return { kind, server: await module.PostgresServer.start(kind, ['autovacuum=off']) };
 }
 

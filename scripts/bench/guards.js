@@ -1,7 +1,9 @@
 /** Measures the cost of a fenced update relative to a plain one, as the median ratio over interleaved rounds. */
 import { benchBulk } from './guards-bulk.js';
+import { benchMysqlCpu, benchPostgresCpu } from './guards-cpu.js';
 import { benchMysqlBulk } from './guards-mysql-bulk.js';
 import { benchOutbox } from './guards-outbox.js';
+import { benchOutboxPeers } from './guards-outbox-peers.js';
 import { openRedis } from './guards-redis.js';
 import { openDistantPostgres, openMariadb, openPostgres, openSqlite } from './guards-sql.js';
 import { openDynamo, openS3 } from './guards-stores.js';
@@ -27,10 +29,13 @@ const RESOURCES = new Map([
   ['postgres', () => measure(openPostgres)],
   ['postgres-distant', () => measure(openDistantPostgres)],
   ['postgres-bulk', benchBulk],
+  ['postgres-cpu', benchPostgresCpu],
   ['postgres-outbox', benchOutbox],
+  ['postgres-outbox-peers', benchOutboxPeers],
   ['redis', () => measure(openRedis)],
   ['mariadb', () => measure(openMariadb)],
   ['mysql-bulk', benchMysqlBulk],
+  ['mysql-cpu', benchMysqlCpu],
   ['sqlite', () => measure(openSqlite)],
   ['dynamodb', () => measure(openDynamo)],
   ['s3', () => measure(openS3)],
