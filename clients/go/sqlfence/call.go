@@ -123,6 +123,9 @@ func (c call[Tx]) transact(parent context.Context) (worked *transaction, err err
 	if err := c.checkFences(open); err != nil {
 		return nil, err
 	}
+	if open.durable {
+		c.remember(open)
+	}
 	if !open.onlyRaises {
 		worked = open
 		ctx := context.WithValue(context.WithValue(ctx, workIn{open.database}, ctx), workIn{}, ctx)

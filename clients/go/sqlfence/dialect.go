@@ -35,6 +35,8 @@ type transaction struct {
 	database string
 	// onlyRaises says that the work must wait for the next transaction, whose snapshot follows the raise.
 	onlyRaises bool
+	// durable says that an early raise is durable, even if the work fails.
+	durable bool
 	// workLimit is the share of the limit that the client must enforce itself. It counts from started.
 	workLimit time.Duration
 	started   time.Time
@@ -57,6 +59,7 @@ type startReport struct {
 	Status, Database, Transaction, Cancel string
 	Fences                                []string
 	Waited                                int64
+	Durable                               bool
 }
 
 // start sends the first statement of Fenced, and applies its result.
@@ -79,7 +82,7 @@ func (t *transaction) apply(r request, sent time.Time, text []byte) (report star
 			return report, err
 		}
 	}
-	t.database, t.onlyRaises = report.Database, report.Status == "raised"
+	t.database, t.onlyRaises, t.durable = report.Database, report.Status == "raised", report.Durable
 	t.started, t.workLimit = sent.Add(time.Duration(report.Waited)*time.Millisecond), r.limit.Truncate(time.Millisecond)
 	return report, r.rejection(report.Status, t.found...)
 }

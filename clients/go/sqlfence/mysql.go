@@ -108,7 +108,7 @@ func (s *mysqlSession) start(r request, open *transaction) error {
 	if r.isolation != sql.LevelDefault {
 		isolation = "'" + isolationNames[r.isolation] + "'"
 	}
-	statement := fmt.Sprintf("call fencing_start(%d, %s, %s, false)", r.limit.Milliseconds(), mysqlLiteral(r.leasesJSON()), isolation)
+	statement := fmt.Sprintf("call fencing_start(%d, %s, %s, false)", r.limit.Milliseconds(), mysqlLiteral(r.encode(r.isNew())), isolation)
 	report, err := open.start(r, func() row { return s.tx.QueryRowContext(s.ctx, statement) })
 	if err != nil {
 		return err

@@ -86,7 +86,7 @@ func (r request) domains() string {
 // leasesJSON returns the JSON that the server's routines take.
 func (r request) leasesJSON() string { return r.encode(false) }
 
-// raiseJSON returns the JSON for a transaction that only raises the fence.
+// raiseJSON returns the JSON for an early raise.
 func (r request) raiseJSON() string { return r.encode(true) }
 
 func (r request) encode(raise bool) string {

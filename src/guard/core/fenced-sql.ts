@@ -24,6 +24,8 @@ export interface Report {
   readonly earlier: string | null;
   readonly database: string;
   readonly waited: number;
+  /** Whether `start` has durably committed an early raise. */
+  readonly durable?: boolean;
   readonly transaction: string;
   readonly cancel: string;
 }
@@ -200,6 +202,7 @@ class Operation<Tx, T> {
     progress.rejection = rejectionIn(report);
     if (progress.rejection !== undefined) throw new FenceError(progress.rejection);
     checkFences(this.#call, report);
+    if (report.durable === true) this.#call.remember();
     this.#earlierIncarnation ??= report.earlier ?? undefined;
     if (report.status === 'ready') {
       progress.worked = report;

@@ -46,10 +46,10 @@ export function poolDriver(pool: MysqlPool, isolation: Isolation): Driver<Fenced
       try {
         await body({
           handle,
-          async start(limitMs, leases) {
+          async start(limitMs, leases, raise) {
             const [row] = await rowsOf(
               connection,
-              `call fencing_start(${limitMs}, ${literal(leases)}, '${isolation}', false)`,
+              `call fencing_start(${limitMs}, ${literal(raise ?? leases)}, '${isolation}', false)`,
             );
             return JSON.parse(String(row?.['report'])) as Report;
           },
@@ -96,8 +96,8 @@ export function adapterDriver<Tx>(
         if (mayBeNested) await checkUnused(adapter, tx);
         await body({
           handle,
-          start: (limitMs, leases) =>
-            reportThrough(adapter, tx, `call fencing_start(${limitMs}, ${literal(leases)}, ${level}, true)`),
+          start: (limitMs, leases, raise) =>
+            reportThrough(adapter, tx, `call fencing_start(${limitMs}, ${literal(raise ?? leases)}, ${level}, true)`),
           async finish({ status }) {
             if (status === 'ready') checkAwaited(await handle.lateUsesAfter(() => execute(tx, 'do 0')));
             // If the library committed later, a holder that paused in between would lock the fence without a limit.

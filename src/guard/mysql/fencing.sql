@@ -683,6 +683,9 @@ end /*!999999 " */ //
 
 -- Begins a transaction of `fenced`, which the client must end with fencing_leave. docs/internals/fenced.md specifies the
 -- arguments, the JSON result and the client's part.
+--
+-- The usual call has one exclusive lease, whose fence has the same issuer and incarnation. One statement then raises the
+-- fence, and one locks it. fencing_start_locks decides every other case, and every rejection.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_start(p_ms integer, p_leases longtext character set utf8mb4, p_isolation varchar(20), p_joined boolean)
 begin
@@ -695,6 +698,8 @@ begin
   declare v_fences, v_message longtext character set utf8mb4;
   declare v_earlier varbinary(512);
   declare v_work integer;
+  declare v_token, v_fence, v_max_jump bigint;
+  declare v_durable boolean;
   declare exit handler for sqlexception begin call fencing_leave(false); resignal; end;
   if p_ms is null or p_ms not between 1 and 86400000 or coalesce(json_length(p_leases), 0) = 0 then
     signal sqlstate '22023' set message_text = 'fencing_start: ms must be 1 to 86400000, and leases must not be empty';
@@ -703,8 +708,14 @@ begin
   call fencing_prepare(p_ms);
   -- The reason is given in fencing_join.
   if p_joined then set session completion_type = 'RELEASE', @fencing_joined = true; end if;
-  -- Inside the fenced transaction, this read would fix its snapshot early.
-  select concat_ws('/', max(s.id), hex(database())) into v_database from fencing_settings s;
+  -- Inside the fenced transaction, this read would fix its snapshot early. `v_token` is null unless the call is the
+  -- usual one. `v_fence` only chooses the next statement, which compares the fence again under its lock.
+  select concat_ws('/', max(s.id), hex(database())), max(s.max_jump), coalesce(max(f.token), 0),
+      if(json_length(p_leases) = 1 and not v_read_only and @fencing_local,
+        cast(json_unquote(json_extract(p_leases, '$[0].token')) as signed), null)
+    into v_database, v_max_jump, v_fence, v_token
+    from fencing_settings s
+    left join fencing_fence f on f.domain = cast(json_unquote(json_extract(p_leases, '$[0].domain')) as binary);
   if p_isolation is not null then
     rollback and no chain no release;
     if p_isolation = 'serializable' then set transaction isolation level serializable;
@@ -719,15 +730,48 @@ begin
   elseif p_isolation is null then commit and chain no release;
   else start transaction;
   end if;
-  -- With several primaries, only a write of the fence row conflicts with a raise on another server.
-  call fencing_start_locks(p_leases, not (@fencing_local or v_read_only), v_status, v_fences, v_message, v_earlier);
-  if v_status = 'raise' then
-    -- Two raises that kept their shared locks would deadlock.
-    start transaction read write;
-    call fencing_start_locks(p_leases, true, v_status, v_fences, v_message, v_earlier);
-    -- Even if a peer has made the raise meanwhile, the work must not run under the exclusive lock.
-    if v_status = 'ready' then set v_status = 'raised'; end if;
+
+  -- An early raise has its own commit, so it remains if the work fails, and the work's snapshot follows it.
+  if v_fence < v_token and json_contains(p_leases, 'true', '$[0].raise') then
+    if v_fence > 0 then
+      call fencing_require_writable();
+      update fencing_fence f set f.token = v_token, f.raised_at = current_timestamp(6)
+      where f.domain = cast(json_unquote(json_extract(p_leases, '$[0].domain')) as binary)
+        and f.token > 0 and v_token - f.token between 1 and v_max_jump
+        and f.issuer = cast(json_unquote(json_extract(p_leases, '$[0].issuer')) as binary)
+        and f.incarnation = cast(json_unquote(json_extract(p_leases, '$[0].incarnation')) as binary);
+      set v_durable = row_count() = 1;
+    end if;
+    if v_durable is not true then
+      call fencing_start_locks(p_leases, true, v_status, v_fences, v_message, v_earlier);
+      set v_durable = v_status = 'raised', v_status = null;
+    end if;
+    if v_durable then commit and chain no release; else rollback and chain no release; end if;
   end if;
+
+  if v_durable or v_fence = v_token then
+    select if(count(*) = 1, 'ready', null), json_array(concat(v_token)) into v_status, v_fences from fencing_fence f
+    where f.domain = cast(json_unquote(json_extract(p_leases, '$[0].domain')) as binary) and f.token = v_token
+      and f.issuer = cast(json_unquote(json_extract(p_leases, '$[0].issuer')) as binary)
+      and f.incarnation = cast(json_unquote(json_extract(p_leases, '$[0].incarnation')) as binary)
+    lock in share mode;
+  end if;
+  if v_status = 'ready' then
+    savepoint fencing_guard;
+    call fencing_claim(json_unquote(json_extract(p_leases, '$[0].domain')), v_token);
+  else begin
+    declare v_replaced varbinary(512) default v_earlier;
+    -- With several primaries, only a write of the fence row conflicts with a raise on another server.
+    call fencing_start_locks(p_leases, not (@fencing_local or v_read_only), v_status, v_fences, v_message, v_earlier);
+    if v_status = 'raise' then
+      -- Two raises that kept their shared locks would deadlock.
+      start transaction read write;
+      call fencing_start_locks(p_leases, true, v_status, v_fences, v_message, v_earlier);
+      -- Even if a peer has made the raise meanwhile, the work must not run under the exclusive lock.
+      if v_status = 'ready' then set v_status = 'raised'; end if;
+    end if;
+    set v_earlier = coalesce(v_earlier, v_replaced);
+  end; end if;
 
   -- Each statement and each idle period gets the whole limit. The client ends a transaction that stays busy.
   call fencing_limit_transaction(3000 * v_seconds, v_work);
@@ -735,6 +779,7 @@ begin
     net_write_timeout = cast(least(@@session.net_write_timeout, v_seconds) as unsigned);
   set @fencing_report = json_object('status', v_status, 'fences', json_extract(v_fences, '$'), 'message', v_message,
     'earlier', convert(v_earlier using utf8mb4), 'database', v_database,
+    'durable', json_extract(if(v_durable, 'true', 'false'), '$'),
     'waited', greatest(timestampdiff(microsecond, v_began, utc_timestamp(6)) div 1000, 0),
     -- On another server, the same id belongs to another connection.
     'cancel', concat('kill if(hex(concat(@@hostname, @@port, @@server_id)) = ''',

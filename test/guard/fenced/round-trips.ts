@@ -64,3 +64,25 @@ export async function countRoundTrips(
   expect(flushes > 0, 'a flush after failed work').toBe(raisesEarly);
   return { fenced, ...(write !== undefined && { write }), ...(raisesEarly && { raisesEarly }) };
 }
+
+/** On MySQL and MariaDB, the call that begins the transaction also raises the fence. */
+export async function raisesWithoutRoundTrip(
+  database: Database,
+  start: (url: string) => Promise<Adapter>,
+): Promise<void> {
+  await using proxy = await TripCounter.start(database.url('app'));
+  await using adapter = await start(proxy.url);
+  const stage = await Stage.start(adapter, database);
+  // A pool may add a ping to any call, so the cheapest call counts.
+  const cheapest = async (tokens: readonly number[]): Promise<number> => {
+    const counts = [];
+    for (const token of tokens) {
+      const before = proxy.trips;
+      succeeded(await stage.run(token, [{ sql: stage.plain() }]));
+      counts.push(proxy.trips - before);
+    }
+    return Math.min(...counts);
+  };
+  const underKnownToken = await cheapest([1, 1, 1, 1]);
+  expect(await cheapest([2, 3, 4])).toBeLessThanOrEqual(underKnownToken);
+}

@@ -1,7 +1,7 @@
 /** Runs the libraries of one language through the suite. `test/guard/fenced/README.md` specifies the adapter. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { IOREDIS, REDIS, RedisServer } from '../../support/third-party/redis.js';
-import { EXTENDED_TAG, type Row, runOf } from '../../support/gate.js';
+import { EXTENDED_TAG, FULL_TAG, type Row, runOf } from '../../support/gate.js';
 import { Adapter } from '../../suites/clients/conformance/adapter.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
 import { type Database, type Dialect, SERVERS } from './database.js';
@@ -10,7 +10,7 @@ import { LOSS_SCENARIOS } from './lost-lease.js';
 import { enqueues, explainsMissingOutbox } from './outbox-scenarios.js';
 import { POSTGRES_SCENARIOS } from './postgres-scenarios.js';
 import type { Program } from './programs.js';
-import { countRoundTrips, type RoundTrips } from './round-trips.js';
+import { countRoundTrips, raisesWithoutRoundTrip, type RoundTrips } from './round-trips.js';
 import { CALLER_SCENARIOS, pausedHolder, SCENARIOS } from './scenarios.js';
 import { Stage } from './stage.js';
 import { hasReachablePool, leavesReadOnlyServer } from './switchover.js';
@@ -131,6 +131,10 @@ export function guardSuite(
             it('takes the documented round trips', options, async () => {
               expect(await countRoundTrips(database, (url) => start(library, url), writes)).toEqual(trips);
             });
+          else
+            it('takes no further round trip under a new token', { tags: [FULL_TAG] }, () =>
+              raisesWithoutRoundTrip(database, (url) => start(library, url)),
+            );
           if (hasReachablePool(library, server.dialect))
             it('leaves a connection that has become read-only', options, () =>
               leavesReadOnlyServer(database, (url) => start(library, url), writes),

@@ -1,4 +1,4 @@
-/** A proxy in front of PostgreSQL that counts round trips. */
+/** A proxy in front of a database that counts round trips. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 

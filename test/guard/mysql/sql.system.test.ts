@@ -154,6 +154,48 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       expect(await Promise.all(states)).toEqual(['passed', 'passed', 'FT002', 'passed']);
     });
 
+    describe('an early raise', () => {
+      const LEASE = { domain: D, token: '6', issuer: 'fencepost:prod', incarnation: 'a', shared: false, raise: true };
+      /** Returns the report of a start whose work fails. */
+      const startAndFail = async (changes: object = {}): Promise<unknown> => {
+        await connection.query('call fencing_start(9000, ?, null, false)', [
+          JSON.stringify([{ ...LEASE, ...changes }]),
+        ]);
+        await connection.query('call fencing_leave(false)');
+        const [rows] = await connection.query('select cast(@fencing_report as char) as report');
+        return JSON.parse(String((rows as { report: string }[])[0]?.report));
+      };
+
+      it.each([
+        ['a higher token', {}, { status: 'ready', durable: true, fences: ['6'], earlier: null }, 6],
+        ['a new incarnation', { incarnation: 'b' }, { status: 'ready', durable: true, earlier: 'a' }, 6],
+        ['the same token', { token: '5' }, { status: 'ready', durable: false }, 5],
+        ['a lower token', { token: '4' }, { status: 'stale', durable: false, fences: ['5'] }, 5],
+        ['another issuer', { issuer: 'fencepost:test' }, { status: 'issuer', durable: false }, 5],
+        ['a jump', { token: String(2n ** 62n) }, { status: 'jump', durable: false }, 5],
+        ['a lease that does not ask for it', { raise: undefined }, { status: 'raised', durable: false }, 5],
+      ])('is decided in one call, for %s', async (_, changes, report, fence) => {
+        await advanced(5, D, LEASE.issuer, LEASE.incarnation);
+        expect(await startAndFail(changes)).toMatchObject(report);
+        expect(await highest()).toBe(fence);
+      });
+
+      it('creates the first fence of a domain', async () => {
+        expect(await startAndFail()).toMatchObject({ status: 'ready', durable: true });
+        expect(await highest()).toBe(6);
+      });
+
+      it('fails on a read-only server', async () => {
+        await advanced(5, D, LEASE.issuer, LEASE.incarnation);
+        await pool.query('set global read_only = on');
+        onTestFinished(async () => {
+          await pool.query('set global read_only = off');
+        });
+        await expect(startAndFail()).rejects.toMatchObject({ errno: 1290 });
+        expect(await highest()).toBe(5);
+      });
+    });
+
     it('raises no fence without its settings row, because jumps would be uncapped', async () => {
       await advanced(5);
       await pool.query('delete from fencing_settings');

@@ -292,6 +292,8 @@ class Call:
             raise rejection(report["message"], report["status"])
         require_reached(self._grants, reached, report)
         await reject_nested(self.driver, report["database"])
+        if report.get("durable"):
+            self._remember()
         if raised := report["status"] == "raised":
             await self._finish()
         return not raised
@@ -305,6 +307,7 @@ class Call:
             return {"status": "ready", "waited": 0, "fences": [], "database": f"the test of {id(driver.db)}"}
         if driver.mysql:
             driver.must_leave = True
+            leases = leases_json(self._grants, raises_early=self._has_new_token())
             try:
                 [report] = await driver.query("call fencing_start(%s, %s, %s, false)", ms, leases, driver.isolation)
             except Exception as error:
@@ -317,7 +320,7 @@ class Call:
             ms = milliseconds(DAY)
         if driver.can_chain() and self._has_new_token():
             self._raised_early = True
-            first = _literal_start(ms, leases_json(self._grants, only_raises=True))
+            first = _literal_start(ms, leases_json(self._grants, raises_early=True))
             [report] = await driver.chained_query(first, _literal_start(ms, leases))
         else:
             [report] = await driver.first_query(START, ms, leases)

@@ -108,9 +108,9 @@ def grants_of(leases: Leases) -> list[Grant]:
     return grants
 
 
-def leases_json(grants: Sequence[Grant], *, only_raises: bool = False) -> str:
+def leases_json(grants: Sequence[Grant], *, raises_early: bool = False) -> str:
     """Returns the argument `leases` of the SQL functions."""
-    more = {"raise": True} if only_raises else {}
+    more = {"raise": True} if raises_early else {}
     return json.dumps([{**vars(grant), "token": str(grant.token), **more} for grant in grants])
 
 

@@ -133,7 +133,7 @@ class _Write(Call):
             async with driver.batch():
                 if self._has_new_token():
                     self._raised_early = True
-                    await driver.queue(START, ms, leases_json(self._grants, only_raises=True))
+                    await driver.queue(START, ms, leases_json(self._grants, raises_early=True))
                     await driver.queue("commit and chain")
                 start = await driver.queue(_START_BATCH, ms, leases_json(self._grants))
                 cursors = [

@@ -111,7 +111,7 @@ final class FencedCall {
     return grants.size() == 1 && !readOnly && hasUnknownToken();
   }
 
-  /** Returns the JSON for a transaction that only raises the fence. */
+  /** Returns the JSON for an early raise. */
   String raiseJson() {
     return "[{\"raise\":true," + json.substring("[{".length());
   }

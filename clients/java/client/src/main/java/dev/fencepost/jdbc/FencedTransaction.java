@@ -70,10 +70,13 @@ final class FencedTransaction {
   private boolean lock() throws SQLException {
     var check = call.newCheck();
     String sql = postgres ? "select fencing.start(?, ?)" : "call fencing_start(?, ?, null, false)";
+    // MySQL's procedure commits an early raise by itself.
+    String leases = !postgres && call.hasNewToken() ? call.raiseJson() : call.json;
     report = raisesEarly ? EarlyRaise.start(call, connection)
-        : Json.fields(Sql.column(connection, sql, call.limitMs, call.json).getFirst());
+        : Json.fields(Sql.column(connection, sql, call.limitMs, leases).getFirst());
     check.accept(report);
     JoinedWork.requireNoneOn(report.get("database"));
+    if ("true".equals(report.get("durable"))) remember();
     return report.get("status").equals("ready");
   }
 
