@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { FULL_TAG, runOf } from '../../support/gate.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { checkStore } from './check-fences.js';
+import { readCompressed } from './compressed.js';
 import { buildRelease } from './history.js';
 import { readFixtures } from './manifest.js';
 import { withRunAsFenced } from './released-run.js';
@@ -19,8 +20,12 @@ const KINDS = [
 const FIXTURES = readFixtures();
 /** The SQL schemas of earlier formats lack the routines of `fenced`. */
 const FIRST_FORMAT_WITH_FENCED = 8;
-/** The probe of PostgreSQL includes the outbox, whose dispatcher rejects the schemas of earlier formats. */
-const FIRST_FORMAT_FOR_DISPATCHER = 13;
+
+/** The probe of PostgreSQL includes the outbox, whose dispatcher rejects a schema without this function. */
+function servesDispatcher(format: number): boolean {
+  const dump = readCompressed(`test/suites/compat/fixtures/format-${format}/fences/postgres/dump.sql.gz`);
+  return dump.includes('fencing.outbox_delete');
+}
 
 for (const fixture of FIXTURES) {
   describe(`fences of format ${fixture.format}`, { timeout: 180_000 }, () => {
@@ -47,7 +52,7 @@ for (const fixture of FIXTURES) {
         test(`${title}, as stored`, options, async (context) => {
           if (kind.missing !== undefined) context.skip(kind.missing);
           await checkStore(fixture, kind, {
-            probes: kind.name !== 'postgres' || fixture.format >= FIRST_FORMAT_FOR_DISPATCHER,
+            probes: kind.name !== 'postgres' || servesDispatcher(fixture.format),
           });
         });
       }
