@@ -36,7 +36,7 @@ end if;
 <<definitions>>
 begin
 if pg_catalog.to_regproc('fencing.is_installed') is not null then
-  exit definitions when fencing.is_installed('7181763ad2d456a0ab8d06081491de49443745c6770d4fa2121a96485cf2cdb0',
+  exit definitions when fencing.is_installed('5d98a07d45a66a889370033e813bc1a660e7792ab3a2a6f278a7fe658c35d01a',
     'outbox_keep_turn outbox_add_turns outbox_token outbox_queue_problem outbox_put enqueue outbox_setting
     outbox_report outbox_give_up outbox_pause_end outbox_heartbeat outbox_next outbox_requeue outbox_delete
     outbox_claim outbox_mark outbox_status outbox_failures outbox_note outbox_overdue outbox_stalls outbox_retry
@@ -312,6 +312,8 @@ $$;
 create or replace function fencing.outbox_requeue(of_queue text, domains text[]) returns void language plpgsql as $$
 declare
   moment timestamptz := clock_timestamp();
+  -- For each domain. It bounds the time of one call, and a later claim meets the remaining turns.
+  max_turns integer := greatest(100000 / cardinality(domains), 2);
   -- The turns that move, with their new values.
   moved tid[];
   positions bigint[];
@@ -327,9 +329,9 @@ begin
     left join lateral fencing.outbox_next(of_queue, d.domain) n on true
     cross join unnest(case when n.position is null
       then array(select t.ctid from fencing.outbox_turn t
-        where t.queue = of_queue and t.domain = d.domain limit 100000 for update skip locked)
+        where t.queue = of_queue and t.domain = d.domain limit max_turns for update skip locked)
       else array(select t.ctid from fencing.outbox_turn t
-        where t.queue = of_queue and t.domain = d.domain limit 100000 for no key update skip locked)
+        where t.queue = of_queue and t.domain = d.domain limit max_turns for no key update skip locked)
       end) with ordinality t (ctid, number);
 
   if has_spares then
@@ -513,7 +515,7 @@ begin
         perform fencing.outbox_give_up(parked, keeps_order);
       end if;
       if requeued is not null then
-        perform fencing.outbox_requeue(outbox_claim.queue, requeued);
+        perform fencing.outbox_requeue(outbox_claim.queue, array(select distinct unnest(requeued)));
       end if;
       if claimed is not null then
         return query update fencing.outbox o

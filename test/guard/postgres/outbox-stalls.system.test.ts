@@ -142,6 +142,15 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect([peak, await db.one('select count(*)::int from fencing.outbox_turn')]).toEqual([concurrency, 0]);
     });
 
+    it("merges a domain's many turns within the limit of one transaction", { tags: ['full'] }, async () => {
+      await db.pool.query(`begin isolation level repeatable read;
+        insert into fencing.outbox (queue, domain, token, payload, cancel_if_superseded)
+          select 'pay', 'a', 1, '1', false from generate_series(1, 30000);
+        commit`);
+      expect(await dispatcher({ concurrency: 1_000 }).deliverDue(LEASE)).toMatchObject({ value: 1 });
+      expect(await db.one('select count(*)::int from fencing.outbox_turn')).toBe(1);
+    });
+
     it('claims nothing from a schema that would not delete the delivered messages', async () => {
       const used = dispatcher();
       await used.deliverDue(LEASE);
