@@ -5,6 +5,7 @@ import { leasedDomainProblem, MAX_SLOTS, nameOf, prefixProblem, slotOf } from '.
 import { type Numbering, type Revision, ZERO_REVISION } from '../base/revision.js';
 import { createFifo, push } from '../base/collections/fifo.js';
 import { MIN_SLOTS } from '../base/semaphores.js';
+import { runToEnd, type Steps } from '../base/steps.js';
 import { coolDownFootprint, requestFootprint, scheduleFootprint, semaphoreFootprint } from './footprint.js';
 import { Forgettable } from './forgettable.js';
 import { NameIndex } from './name-index.js';
@@ -39,11 +40,11 @@ export class CorruptState extends Error {
 
 /** The cost of sorting one record by kind, and of loading it, in approximate microseconds. */
 const SORT_COST = 0.5;
-const LOAD_COST = 10;
+const LOAD_COST = 5;
 
 /** The records of one state, by kind. */
 interface Sorted {
-  readonly leases: (readonly [key: string, lease: Lease])[];
+  readonly leases: Extract<StateRecord, { type: 'domain' }>[];
   readonly waiters: (readonly [key: Revision, waiter: Waiter])[];
   readonly coolDowns: (readonly [key: string, coolDown: CoolDown])[];
   readonly semaphore: (readonly [key: string, semaphore: Semaphore])[];
@@ -64,11 +65,7 @@ export function createState(
   appliedRevision: Revision,
   records: Iterable<StateRecord>,
 ): State {
-  const steps = loadInSteps(summary, numbering, appliedRevision, records);
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
+  return runToEnd(loadInSteps(summary, numbering, appliedRevision, records));
 }
 
 /** Does what {@link createState} does, in steps. Each step yields its cost, in about microseconds. */
@@ -77,7 +74,7 @@ export function* loadInSteps(
   numbering: Numbering,
   appliedRevision: Revision,
   records: Iterable<StateRecord>,
-): Generator<number, State> {
+): Steps<State> {
   const { limits, forgotten, grantsFrozen, clusterVersion = FIRST_CLUSTER_VERSION, skipped = 0 } = summary;
   checkLimits(limits);
   check(
@@ -123,7 +120,7 @@ export function* loadInSteps(
     loadSemaphore(state, key, semaphore);
     yield LOAD_COST;
   }
-  for (const [key, lease] of sorted.leases) {
+  for (const { domain: key, lease } of sorted.leases) {
     loadLease(state, key, lease);
     yield LOAD_COST;
   }
@@ -169,7 +166,7 @@ function* sort(state: State, records: Iterable<StateRecord>): Generator<number, 
   for (const record of records) {
     switch (record.type) {
       case 'domain':
-        sorted.leases.push([record.domain, record.lease]);
+        sorted.leases.push(record);
         break;
       case 'waiter':
         sorted.waiters.push([record.queuedAt, record.waiter]);

@@ -12,12 +12,15 @@ const BLOCK = 512;
 
 /** Adds `name` unless it is present. */
 export function addName<Name extends string>(names: Names<Name>, name: Name): void {
-  const at = blockOf(names, name);
-  const block = names[at];
-  if (block === undefined) {
-    names.push([name]);
+  const last = names.at(-1);
+  // A stored table lists its names in order, so most loaded names need no search.
+  if (last === undefined || (last.at(-1) ?? '') < name) {
+    if (last !== undefined && last.length < BLOCK) last.push(name);
+    else names.push([name]);
     return;
   }
+  const at = blockOf(names, name);
+  const block = names[at] ?? last;
   const index = indexIn(block, name);
   if (block[index] === name) return;
   block.splice(index, 0, name);

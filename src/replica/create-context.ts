@@ -1,13 +1,14 @@
 /** Builds a member's in-memory state from the contents of its disk. */
 import { assert } from '../base/assert.js';
 import { createRandom, nextUint32 } from '../base/random.js';
+import { runToEnd } from '../base/steps.js';
 import { createState } from '../lease/load.js';
 import { createRaft } from '../raft/raft.js';
 import type { RaftOptions } from '../raft/types.js';
 import * as access from './access/state.js';
 import * as expiry from './expiry/state.js';
 import * as health from './health/state.js';
-import * as holds from './holds/state.js';
+import { loadHolds } from './holds/state.js';
 import * as membership from './membership/state.js';
 import * as memory from './memory/state.js';
 import type { Meter } from './metrics.js';
@@ -39,6 +40,7 @@ export function createContext(
   const seed = nextUint32(createRandom(options.seed));
   const raft = createRaft(raftOptions(options, codec, seed), { hard, snapshot: meta, compactionPoint, entries });
   const revision = snapshotRevision(genesis.numbering, meta.index, loaded.summary);
+  const lease = createState(loaded.summary, genesis.numbering, revision, loaded.records);
   return {
     options,
     codec,
@@ -46,7 +48,7 @@ export function createContext(
     meter,
     genesis,
     raft,
-    lease: createState(loaded.summary, genesis.numbering, revision, loaded.records),
+    lease,
     applied: meta.index,
     appliedTerm: meta.term,
     time: { nowMs: 0, unixMs: 0 },
@@ -56,7 +58,7 @@ export function createContext(
     access: access.createState(options.accessFile, loaded.summary.access?.rules),
     expiry: expiry.createState(),
     health: health.createState(),
-    holds: holds.createState(),
+    holds: runToEnd(loadHolds(lease)),
     membership: membership.createState(),
     memory: memory.createState(options),
     peers: peers.createState(),

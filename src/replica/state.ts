@@ -38,7 +38,7 @@ export interface PartStates {
   readonly access: AccessState;
   readonly expiry: ExpiryState;
   readonly health: HealthState;
-  readonly holds: HoldsState;
+  holds: HoldsState;
   readonly membership: MembershipState;
   readonly memory: MemoryState;
   readonly peers: PeersState;

@@ -20,9 +20,6 @@ export type ReadAnswer = GetAnswer | ListAnswer | ListSemaphoresAnswer | ListSch
 /** Does its work and returns the cost. */
 export type Task = () => number;
 
-/** Work that can pause. It yields the cost of each part. */
-export type Steps<Result> = Generator<number, Result, undefined>;
-
 /** Tasks in the order of their arrival. */
 export interface BudgetQueue {
   readonly waiting: Fifo<{ readonly task: Task; readonly sinceMs: number }>;

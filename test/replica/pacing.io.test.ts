@@ -1,5 +1,5 @@
 /** Expensive work is spread over steps. The tests count the work in a step; they do not time it. */
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { Call } from '../../src/base/api.js';
 import type { ClusterCall, ClusterSettings } from '../support/cluster-node.js';
 import { hashState } from '../support/hash-state.js';
@@ -114,4 +114,21 @@ it('a member builds the state of a large snapshot over several steps, and serves
   expect(list?.result).toMatchObject({ answer: { domains: [] } });
   await cluster.until('the snapshot to be installed', () => context.lease.leases.size === 6_000);
   await expectEqualStates(cluster);
+});
+
+it('the first entry after a snapshot visits no other lease', async () => {
+  const { cluster, leader, followers } = await scene({ options: { snapshotAfterMs: 50, logKeepBytes: 500 } });
+  const [away] = followers;
+  cluster.kill(away);
+  await fill(cluster, leader, 100);
+  await cluster.until('a snapshot', () => cluster.replica(leader).context.snapshot.dirtySince === undefined);
+  cluster.start(away);
+  const { context } = cluster.replica(away);
+  await cluster.until('the snapshot to be installed', () => context.lease.leases.size === 100);
+  const scans = vi.spyOn(context.lease.leases, 'values');
+
+  await granted(cluster, leader, acquireOf('next'));
+  await cluster.until('the entry to be applied', () => context.lease.leases.size === 101);
+
+  expect(scans).not.toHaveBeenCalled();
 });

@@ -61,6 +61,16 @@ export class HashTable<Key, Value> {
     return this.#keys.filter((key) => key !== undefined);
   }
 
+  /** Returns a copy of the keys' hashes, in the order of {@link keys}. Each may stand for the hash that was supplied. */
+  hashes(): Int32Array {
+    return this.#hashes.filter((hash) => hash !== 0);
+  }
+
+  /** Returns a copy of the values, in the order of {@link keys}. */
+  values(): Value[] {
+    return this.#values.filter((value) => value !== undefined);
+  }
+
   /** Returns the cell of `key`, or the empty cell in which it belongs. */
   #cellOf(hash: number, key: Key): number {
     const hashes = this.#hashes;

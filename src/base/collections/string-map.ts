@@ -59,8 +59,11 @@ export class StringMap<Key extends string, Value> {
    */
   *[Symbol.iterator](): Generator<[Key, Value], undefined> {
     for (const part of this.#parts) {
-      for (const key of part.keys()) {
-        const value = this.get(key);
+      // Hashing a key again would read its characters, and in a large map each such read misses the processor's caches.
+      const hashes = part.hashes();
+      for (const [at, key] of part.keys().entries()) {
+        const hash = hashes[at] ?? 0;
+        const value = this.#partOf(hash).get(hash, key);
         if (value !== undefined) yield [key, value];
       }
     }
@@ -74,6 +77,11 @@ export class StringMap<Key extends string, Value> {
   /** Iterates over the values, with the guarantees of the map's iterator. */
   *values(): Generator<Value, undefined> {
     for (const [, value] of this) yield value;
+  }
+
+  /** Returns the values as they are now. It looks up no key, so it is much faster than an iteration. */
+  copyValues(): Value[] {
+    return new Array<Value>().concat(...this.#parts.map((part) => part.values()));
   }
 
   #partOf(hash: number): HashTable<Key, Value> {

@@ -5,11 +5,10 @@
  * elapsed time on the schedule of a lease's checkpoints, and members count on from there.
  */
 import { assert } from '../../base/assert.js';
-import { StringMap } from '../../base/collections/string-map.js';
 import type { Domain } from '../../base/ids.js';
 import type { Command, HeldFor } from '../../lease/commands.js';
 import type { HoldCheckpoint } from '../../base/generated/internal.js';
-import { coolDowns, holdOf, liveLeases } from '../../lease/lookup.js';
+import { holdOf } from '../../lease/lookup.js';
 import type { Applied, Lease } from '../../lease/types.js';
 import { batches, itemBytes } from '../batches.js';
 import { checkpointIntervalMs } from '../expiry/clock.js';
@@ -21,42 +20,32 @@ export const MIN_CHECKPOINT_MS = 1_000;
 
 /** Updates the starts of the holds after an entry was applied. */
 export function trackHolds(context: Context, command: Command | undefined, applied: Applied): void {
-  const { nowMs } = context.time;
-  const starts = (context.holds.starts ??= loadedStarts(context));
+  const { holds, time } = context;
+  const { starts } = holds;
+  holds.originMs ??= time.nowMs;
+  const now = time.nowMs - holds.originMs;
   for (const { lease } of applied.ended) if (lease.minHoldMs !== undefined) starts.delete(lease.domain);
   for (const { domain } of applied.opened) starts.delete(domain);
-  for (const { domain } of applied.closed) starts.set(domain, nowMs);
-  for (const lease of applied.granted) if (lease.minHoldMs !== undefined) starts.set(lease.domain, nowMs);
+  for (const { domain } of applied.closed) starts.set(domain, now);
+  for (const lease of applied.granted) if (lease.minHoldMs !== undefined) starts.set(lease.domain, now);
   if (command?.type !== 'checkpointHolds') return;
   for (const { domain } of command.holds) {
     const hold = holdOf(context.lease, domain);
-    if (hold !== undefined) starts.set(domain, Math.min(holdStart(context, domain), nowMs - hold.heldMs));
+    if (hold !== undefined)
+      starts.set(domain, Math.min(holdStart(context, domain) - holds.originMs, now - hold.heldMs));
   }
-}
-
-/** Handles an installed snapshot. The next entry derives the starts from its state. */
-export function forgetHolds({ holds }: Context): void {
-  holds.starts = undefined;
 }
 
 /** Returns a live iterator over the domains that have a hold. */
 export function domainsWithHolds({ holds }: Context): Iterator<Domain> {
-  return holds.starts?.keys() ?? [].values();
-}
-
-function loadedStarts({ lease, time }: Context): StringMap<Domain, number> {
-  const starts = new StringMap<Domain, number>();
-  for (const { domain, heldMs = 0 } of coolDowns(lease)) starts.set(domain, time.nowMs - heldMs);
-  for (const { domain, minHoldMs, heldMs = 0 } of liveLeases(lease))
-    if (minHoldMs !== undefined) starts.set(domain, time.nowMs - heldMs);
-  return starts;
+  return holds.starts.keys();
 }
 
 /** Returns the time from which the hold of `domain` counts. */
-export function holdStart({ holds }: Context, domain: Domain): number {
-  const start = holds.starts?.get(domain);
-  assert(start !== undefined, () => `the hold of ${domain} has no start`);
-  return start;
+export function holdStart({ holds: { starts, originMs } }: Context, domain: Domain): number {
+  const start = starts.get(domain);
+  assert(start !== undefined && originMs !== undefined, () => `the hold of ${domain} has no start`);
+  return originMs + start;
 }
 
 /**

@@ -1,6 +1,9 @@
 /** The times of the minimum holds and the cool-downs. */
 import { StringMap } from '../../base/collections/string-map.js';
 import type { Domain } from '../../base/ids.js';
+import type { Steps } from '../../base/steps.js';
+import { coolDowns, liveLeases } from '../../lease/lookup.js';
+import type { State } from '../../lease/state.js';
 import type { CoolDown } from '../../lease/types.js';
 import { createTimerWheel, type Scheduled, type TimerWheel } from '../timer-wheel.js';
 
@@ -12,12 +15,28 @@ export interface CoolDownTimer extends Scheduled {
 
 /** The state of every member. */
 export interface HoldsState {
-  /** The start of each minimum hold and cool-down; see `elapsed.ts`. Undefined until an entry follows the snapshot. */
-  starts: StringMap<Domain, number> | undefined;
+  /** The start of each minimum hold and cool-down, in milliseconds after `originMs`; see `elapsed.ts`. */
+  readonly starts: StringMap<Domain, number>;
+  /** The time at which this process applied the first entry after its snapshot. The snapshot's holds go on from then. */
+  originMs: number | undefined;
 }
 
-export function createState(): HoldsState {
-  return { starts: undefined };
+/** The cost of looking at one lease or cool-down, and of noting a start, in approximate microseconds. */
+const VISIT_COST = 0.5;
+const NOTE_COST = 2;
+
+/** Finds the holds of a loaded snapshot. */
+export function* loadHolds(lease: State): Steps<HoldsState> {
+  const starts = new StringMap<Domain, number>();
+  for (const { domain, heldMs = 0 } of coolDowns(lease)) {
+    starts.set(domain, -heldMs);
+    yield VISIT_COST + NOTE_COST;
+  }
+  for (const { domain, minHoldMs, heldMs = 0 } of liveLeases(lease)) {
+    if (minHoldMs !== undefined) starts.set(domain, -heldMs);
+    yield minHoldMs === undefined ? VISIT_COST : VISIT_COST + NOTE_COST;
+  }
+  return { starts, originMs: undefined };
 }
 
 /** The state of one leader term. */

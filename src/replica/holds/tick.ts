@@ -22,6 +22,6 @@ export function dueAt(context: Context, { holds }: Leadership, horizon: number):
   if (holds.inheritedCoolDowns !== undefined) return EVERY_TICK;
   return Math.min(
     nextDueAt(holds.coolDownsDue, horizon),
-    context.holds.starts?.size === 0 ? Infinity : holds.scan.dueAt,
+    context.holds.starts.size === 0 ? Infinity : holds.scan.dueAt,
   );
 }

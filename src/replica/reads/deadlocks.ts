@@ -6,7 +6,7 @@ import type { Domain } from '../../base/ids.js';
 import { blockingLeases, queuedNames, queueOf, slotsOf } from '../../lease/lookup.js';
 import type { State } from '../../lease/state.js';
 import type { Lease, Waiter } from '../../lease/types.js';
-import type { Steps } from '../step-budget.js';
+import type { Steps } from '../../base/steps.js';
 
 /** Busy processes form short cycles all the time. */
 const MIN_WAIT_MS = 5_000;

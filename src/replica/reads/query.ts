@@ -6,7 +6,7 @@ import { blockingLeases, leaseOf, listNames, queuedNames, queueOf } from '../../
 import { firstShare } from '../../lease/shares.js';
 import type { State } from '../../lease/state.js';
 import type { Lease } from '../../lease/types.js';
-import type { Steps } from '../step-budget.js';
+import type { Steps } from '../../base/steps.js';
 import type { Context } from '../state.js';
 import { type Deadlocks, findDeadlocks } from './deadlocks.js';
 import { domainView } from './responses.js';

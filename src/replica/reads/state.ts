@@ -1,7 +1,8 @@
 /** The reads that wait for a later step, because they are too expensive to run all at once. */
 import type { ListAnswer } from '../../base/api.js';
 import type { Revision } from '../../base/revision.js';
-import { createBudgetQueue, runOrDefer, type BudgetQueue, type Steps, type Task } from '../step-budget.js';
+import type { Steps } from '../../base/steps.js';
+import { createBudgetQueue, runOrDefer, type BudgetQueue, type Task } from '../step-budget.js';
 import type { CallId } from '../types.js';
 import type { Deadlocks } from './deadlocks.js';
 

@@ -1,13 +1,21 @@
 /** The snapshots that this node saves, sends and receives, and the log that it keeps for them. */
+import type { Steps } from '../../base/steps.js';
 import type { State } from '../../lease/state.js';
 import type { StateRecord, StateSummary } from '../../lease/types.js';
 import type { Entry, Member, SnapshotMeta } from '../../raft/types.js';
+import type { HoldsState } from '../holds/state.js';
 
 /** The bytes counted for an entry in addition to its payload. */
 const ENTRY_OVERHEAD = 32;
 
+/** The parts of a member's state that follow from a snapshot. */
+export interface BuiltState {
+  readonly lease: State;
+  readonly holds: HoldsState;
+}
+
 /** A snapshot that is being received. */
-interface IncomingSnapshot {
+export interface IncomingSnapshot {
   readonly from: Member;
   readonly term: number;
   readonly request: number;
@@ -19,9 +27,9 @@ interface IncomingSnapshot {
   /** The sequence number of the final chunk, once it has arrived. */
   last: number | undefined;
   /** Builds the state in steps, once the last chunk is staged. */
-  loading: Iterator<number, State> | undefined;
+  loading: Steps<BuiltState> | undefined;
   /** The result of `loading`. */
-  state: State | undefined;
+  state: BuiltState | undefined;
 }
 
 /** A snapshot that is being sent, or was just sent. */

@@ -4,16 +4,18 @@
  * ends it.
  */
 import { assert } from '../../base/assert.js';
+import type { Steps } from '../../base/steps.js';
 import { loadInSteps } from '../../lease/load.js';
-import type { State } from '../../lease/state.js';
 import { currentConfiguration, isVoter } from '../../raft/configuration.js';
 import { keyOf } from '../../raft/member.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect, Member, SnapshotMeta } from '../../raft/types.js';
 import { isInstalling } from '../../raft/view.js';
+import { loadHolds } from '../holds/state.js';
 import { snapshotRevision } from '../revisions/mapping.js';
 import type { Context } from '../state.js';
 import type { SnapshotChunk } from '../types.js';
+import type { BuiltState, IncomingSnapshot } from './state.js';
 
 /** After a snapshot is sent, the log that follows it is kept for at least this many maximum election timeouts. */
 const KEEP_BEHIND = 2;
@@ -102,17 +104,21 @@ export function handleChunk(context: Context, from: Member, chunk: SnapshotChunk
 
 /** Handles a chunk that became durable. After the last chunk, starts building the state. */
 export function chunkStaged(context: Context, request: number, sequence: number): RaftEffect[] {
-  const { genesis } = context;
   const { incoming } = context.snapshot;
   if (incoming?.request !== request || incoming.last !== sequence) return [];
-  const revision = snapshotRevision(genesis.numbering, incoming.meta.index, incoming.summary);
-  incoming.loading = loadInSteps(incoming.summary, genesis.numbering, revision, incoming.records);
+  incoming.loading = buildState(context, incoming);
   return loadSnapshot(context);
+}
+
+function* buildState({ genesis }: Context, incoming: IncomingSnapshot): Steps<BuiltState> {
+  const revision = snapshotRevision(genesis.numbering, incoming.meta.index, incoming.summary);
+  const lease = yield* loadInSteps(incoming.summary, genesis.numbering, revision, incoming.records);
+  return { lease, holds: yield* loadHolds(lease) };
 }
 
 /**
  * Builds a part of the staged snapshot's state; called at each tick. The Raft core hears of the snapshot only when the
- * state is complete, so installing it is a swap of one reference.
+ * state is complete, so installing it only swaps references.
  */
 export function loadSnapshot(context: Context): RaftEffect[] {
   const { options } = context;
@@ -143,7 +149,7 @@ export function chunksEnded(context: Context, from: Member): void {
 }
 
 /** Removes the staged snapshot that the Raft core has accepted. Returns its state and the number of its records. */
-export function takeStaged({ snapshot }: Context, meta: SnapshotMeta): { state: State; records: number } {
+export function takeStaged({ snapshot }: Context, meta: SnapshotMeta): { state: BuiltState; records: number } {
   const { incoming } = snapshot;
   assert(
     incoming?.state !== undefined && incoming.meta.index === meta.index && incoming.meta.term === meta.term,

@@ -39,17 +39,17 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'hold-from-a-snapshot-taken-as-served',
-    file: 'src/replica/holds/elapsed.ts',
-    text: 'if (minHoldMs !== undefined) starts.set(domain, time.nowMs - heldMs);',
-    replacement: 'if (minHoldMs !== undefined) starts.set(domain, time.nowMs - heldMs - minHoldMs);',
+    file: 'src/replica/holds/state.ts',
+    text: 'if (minHoldMs !== undefined) starts.set(domain, -heldMs);',
+    replacement: 'if (minHoldMs !== undefined) starts.set(domain, -heldMs - minHoldMs);',
     rule: 'A new leader that has a lease from a snapshot counts its hold from the load of that snapshot.',
   },
   {
     ...COMMON,
     name: 'hold-counted-from-the-start',
     file: 'src/replica/holds/elapsed.ts',
-    text: 'starts.set(lease.domain, nowMs)',
-    replacement: 'starts.set(lease.domain, context.expiry.firstAppliedAt ?? nowMs)',
+    text: 'starts.set(lease.domain, now)',
+    replacement: 'starts.set(lease.domain, 0)',
     rule: 'A member counts a hold from the moment at which it applied the grant.',
   },
   {
