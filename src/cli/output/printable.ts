@@ -5,10 +5,13 @@
 
 /** Control characters, line and paragraph separators, and the marks that reorder text. */
 const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+const PLAIN_ASCII = /^[ -~]*$/;
 const SHORT: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
 /** `text` on one line, with each unsafe character written as an escape that is also valid in a JSON string. */
 export function printable(text: string): string {
+  // Most texts are plain ASCII, and this test takes a fraction of the time of a search for Unicode properties.
+  if (PLAIN_ASCII.test(text)) return text;
   return text.replace(UNSAFE, (unit) => SHORT[unit] ?? `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 

@@ -44,19 +44,22 @@ export function pairs(rows: readonly (readonly [name: string, value: Cell])[], c
 }
 
 function* layOut(columns: readonly Column[], rows: readonly (readonly Cell[])[], colour: boolean): Generator<string> {
-  const widths = columns.map((_, at) => rows.reduce((widest, row) => Math.max(widest, parts(row[at]).text.length), 0));
+  const widths = columns.map(() => 0);
+  for (const row of rows)
+    for (let at = 0; at < columns.length; at++) widths[at] = Math.max(widths[at] ?? 0, shownText(row[at]).length);
   for (const row of rows) {
     const cells = columns.map((column, at) => {
-      const { text, tone } = parts(row[at]);
+      const cell = row[at];
+      const text = shownText(cell);
       const padding = ' '.repeat((widths[at] ?? 0) - text.length);
+      const styled = typeof cell === 'object' ? toned(text, cell.tone, colour) : text;
       // The padding stays outside the colour codes, so that `trimEnd` can remove it after the last cell.
-      return column.numeric === true ? padding + toned(text, tone, colour) : toned(text, tone, colour) + padding;
+      return column.numeric === true ? padding + styled : styled + padding;
     });
     yield cells.join('  ').trimEnd();
   }
 }
 
-function parts(cell: Cell | undefined): { readonly text: string; readonly tone: Tone } {
-  const { text, tone } = typeof cell === 'object' ? cell : { text: cell ?? '', tone: 'plain' as const };
-  return { text: printable(text), tone };
+function shownText(cell: Cell = ''): string {
+  return printable(typeof cell === 'object' ? cell.text : cell);
 }
