@@ -10,7 +10,17 @@ import type { Revision } from '../base/revision.js';
 import { at, push } from '../base/collections/fifo.js';
 import type { FinishedRequests } from './finished.js';
 import { type State, summaryOf } from './state.js';
-import type { FinishedRequest, RecordKey, StateChanges, StateRecord } from './types.js';
+import type {
+  CoolDown,
+  FinishedRequest,
+  Lease,
+  RecordKey,
+  Schedule,
+  Semaphore,
+  StateChanges,
+  StateRecord,
+  Waiter,
+} from './types.js';
 
 /** The number of requests in one record of {@link allRecords}, unless more finished at one revision. */
 const REQUESTS_PER_RECORD = 1_000;
@@ -72,7 +82,7 @@ export function changedBytes(state: State): number {
  * Returns the whole state as records, for copying a state that has no table. Finished requests are grouped by count.
  */
 export function* allRecords(state: State): Iterable<StateRecord> {
-  yield* openRecords(state);
+  yield* openRecords(openItems(state));
   let requests: FinishedRequest[] = [];
   for (const request of state.requests.finished.slice(0)) {
     const last = requests.at(-1);
@@ -88,31 +98,61 @@ export function* allRecords(state: State): Iterable<StateRecord> {
 }
 
 /**
- * Returns the records of the state table, right after {@link takeChanges}. Finished requests are grouped as they were saved,
- * because later changes remove those records by their keys.
+ * Returns the records of the state table, right after {@link takeChanges}. Later changes of the state do not affect the
+ * result. Finished requests come first, and are grouped as they were saved, because later changes remove those records by
+ * their keys.
  */
-export function* savedRecords(state: State): Iterable<StateRecord> {
-  yield* openRecords(state);
+export function savedRecords(state: State): Iterable<StateRecord> {
+  const batches = savedBatches(state);
+  const open = openItems(state);
+  return {
+    *[Symbol.iterator]() {
+      yield* batches;
+      yield* openRecords(open);
+    },
+  };
+}
+
+function savedBatches(state: State): StateRecord[] {
   const finished = state.requests.finished.slice(0);
-  let from = 0;
-  for (let position = 0; from < finished.length; position++) {
-    const lastRevision = at(state.changes.batches, position);
+  const batches: StateRecord[] = [];
+  for (let from = 0; from < finished.length;) {
+    const lastRevision = at(state.changes.batches, batches.length);
     assert(lastRevision !== undefined, 'the state has finished requests that no snapshot has taken');
     let to = from;
     while ((finished[to]?.finishedAt ?? Infinity) <= lastRevision) to++;
-    yield { type: 'finished', lastRevision, requests: finished.slice(from, to) };
+    batches.push({ type: 'finished', lastRevision, requests: finished.slice(from, to) });
     from = to;
   }
+  return batches;
 }
 
-function* openRecords(state: State): Iterable<StateRecord> {
-  for (const [domain, semaphore] of state.slots) yield { type: 'semaphore', domain, semaphore: semaphore.semaphore };
-  for (const [domain, schedule] of state.schedules) yield { type: 'schedule', domain, schedule };
-  for (const [domain, lease] of state.leases) yield { type: 'domain', domain, lease };
-  for (const [domain, coolDown] of state.coolDowns) yield { type: 'coolDown', domain, coolDown };
-  for (const queue of state.queues.values()) {
-    for (const waiter of queue) yield { type: 'waiter', queuedAt: waiter.queuedAt, waiter };
-  }
+/** Everything in a state but its finished requests. */
+interface OpenItems {
+  readonly semaphores: readonly Semaphore[];
+  readonly schedules: readonly Schedule[];
+  readonly leases: readonly Lease[];
+  readonly coolDowns: readonly CoolDown[];
+  readonly waiters: readonly Waiter[];
+}
+
+/** Copies only references. Creating a million records in one step would block the node for an election timeout. */
+function openItems({ slots, schedules, leases, coolDowns, queues }: State): OpenItems {
+  return {
+    semaphores: Array.from(slots.values(), ({ semaphore }) => semaphore),
+    schedules: [...schedules.values()],
+    leases: leases.copyValues(),
+    coolDowns: coolDowns.copyValues(),
+    waiters: [...queues.values()].flat(),
+  };
+}
+
+function* openRecords({ semaphores, schedules, leases, coolDowns, waiters }: OpenItems): Iterable<StateRecord> {
+  for (const semaphore of semaphores) yield { type: 'semaphore', domain: semaphore.name, semaphore };
+  for (const schedule of schedules) yield { type: 'schedule', domain: schedule.domain, schedule };
+  for (const lease of leases) yield { type: 'domain', domain: lease.domain, lease };
+  for (const coolDown of coolDowns) yield { type: 'coolDown', domain: coolDown.domain, coolDown };
+  for (const waiter of waiters) yield { type: 'waiter', queuedAt: waiter.queuedAt, waiter };
 }
 
 function finishedAbove(finished: FinishedRequests, revision: Revision): FinishedRequest[] {

@@ -324,7 +324,8 @@ export interface SnapshotWrite {
 /** What a store should hold after the writes that it has got so far. The last of them is a snapshot. */
 export interface StoreContents {
   readonly summary: StateSummary;
-  readonly records: readonly StateRecord[];
+  /** May be iterated more than once. If there are finished requests, their oldest batch is the first record. */
+  readonly records: Iterable<StateRecord>;
   /** The index before the first of `entries`. */
   readonly compactionIndex: number;
   readonly entries: readonly Entry[];

@@ -11,7 +11,7 @@ import { AssertionFailed } from '../base/assert.js';
 import { sameDigest } from '../base/digest.js';
 import type { Entry } from '../raft/types.js';
 import type { StoreContents } from '../replica/types.js';
-import { encodeStateRecord } from '../wire/record/state.js';
+import { encodeStateRecord, recordKey } from '../wire/record/state.js';
 import type { Database, Operation } from './database.js';
 import { DATABASE, NEW_DATABASE, OLD_DATABASE } from './directory.js';
 import { type DiskState, markAt, type OpenDirectory } from './disk-state.js';
@@ -127,8 +127,8 @@ function startingPoint(disk: DiskState, { compactionIndex }: StoreContents): Omi
  */
 function recordsCheck(written: TableSum, { records }: StoreContents): (copied: TableSum) => void {
   // The disk keeps the oldest batch of finished requests whole, while the memory evicts them one by one.
-  const oldest = records.find(({ type }) => type === 'finished');
-  const exempt = oldest && encodeStateRecord(oldest).key;
+  const [first] = records;
+  const exempt = first?.type === 'finished' ? recordKey(first) : undefined;
   const expected = written.sumWithout(exempt);
   return (copied) => {
     if (!sameDigest(copied.sumWithout(exempt), expected)) throw new FaultyMemory('state');

@@ -43,7 +43,7 @@ export function rewriteIfDue(context: Context): void {
   repair.rewriting = rewriting;
   repair.rewriteAt = Infinity;
   const repairs = [...recentRepairs(repair.repairs, time.unixMs), rewriting];
-  const contents = { ...submitted, summary: summaryOf(lease), records: [...savedRecords(lease)], repairs };
+  const contents = { ...submitted, summary: summaryOf(lease), records: savedRecords(lease), repairs };
   context.out.push({ type: 'rewrite', contents });
 }
 

@@ -60,7 +60,7 @@ async function rotTogether(stage: Stage, leader: SimMember): Promise<void> {
 }
 
 function loseLeases(contents: StoreContents): StoreContents {
-  return { ...contents, records: contents.records.filter(({ type }) => type !== 'domain') };
+  return { ...contents, records: [...contents.records].filter(({ type }) => type !== 'domain') };
 }
 
 function flipEntries(contents: StoreContents): StoreContents {
