@@ -16,7 +16,7 @@ import { revisionOfSnapshot } from './revisions.js';
 
 /** A node that needs this long to save a revision is far behind the leader. */
 const CATCH_UP_MS = 30_000;
-const POLL_MS = 100;
+const POLL_MS = 20;
 /** A node that waits sends an empty piece this often, so that the client does not take it for unreachable. */
 const KEEP_ALIVE_MS = 2_000;
 /** One record may be larger than a chunk, and stock gRPC clients reject a message of 4 MiB. */

@@ -46,11 +46,14 @@ export function crc32c(bytes: Uint8Array, seed = 0, start = 0, end = bytes.lengt
   return ~crc >>> 0;
 }
 
-/** Returns a 64-bit digest, mixed well enough that sums of digests do not cancel by accident. Not cryptographic. */
-export function digestBytes(bytes: Uint8Array): Digest {
-  let a = 0x811c9dc5 ^ bytes.length;
-  let b = 0x9747b28c ^ bytes.length;
-  for (let at = 0; at < bytes.length; at++) {
+/**
+ * Returns a 64-bit digest of the first `length` bytes, mixed well enough that sums of digests do not cancel by accident. Not
+ * cryptographic.
+ */
+export function digestBytes(bytes: Uint8Array, length = bytes.length): Digest {
+  let a = 0x811c9dc5 ^ length;
+  let b = 0x9747b28c ^ length;
+  for (let at = 0; at < length; at++) {
     const byte = bytes[at] ?? 0;
     a = Math.imul(a ^ byte, 0x01000193);
     b = Math.imul((b ^ byte) + (b >>> 13), 0x5bd1e995);

@@ -110,7 +110,20 @@ export async function withDirectoryErrors<T>(file: string, read: () => Promise<T
   }
 }
 
-/** Returns a plain Uint8Array over the same memory. LevelDB's binding returns Buffers. */
-export function plainBytes(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+/** Returns the value of `key`. Throws `CorruptBytes` if it is missing. */
+export async function required(
+  database: Database,
+  key: Uint8Array,
+  what: string,
+  view?: DatabaseView,
+): Promise<Uint8Array> {
+  const value = await database.get(key, view && { snapshot: view });
+  if (value === undefined) throw new CorruptBytes(what, 'is missing');
+  return plainBytes(value);
+}
+
+/** Returns a plain Uint8Array over the same memory, without the first `skipped` bytes. LevelDB's binding returns Buffers. */
+export function plainBytes(bytes: Uint8Array, skipped = 0): Uint8Array {
+  const start = Math.min(skipped, bytes.byteLength);
+  return new Uint8Array(bytes.buffer, bytes.byteOffset + start, bytes.byteLength - start);
 }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { Store } from '../replica/ports.js';
 import type { Genesis, Loaded } from '../replica/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
-import { plainBytes, withDirectoryErrors, type Database } from './database.js';
+import { plainBytes, required, withDirectoryErrors, type Database } from './database.js';
 import {
   DATABASE,
   databaseIn,
@@ -28,7 +28,7 @@ import {
   type NumberedHardState,
 } from './format/records.js';
 import { loadLog, type LoadedLog } from './load-log.js';
-import { loadTable, required, type LoadedTable } from './load-table.js';
+import { loadTable, type LoadedTable } from './load-table.js';
 import { MarkFile, readMark } from './mark.js';
 import { nodeStorage, type StoragePorts } from './ports.js';
 import { WriteQueue } from './queue.js';

@@ -3,6 +3,7 @@ import type { LogWrite } from '../raft/types.js';
 import type { StoreListener } from '../replica/ports.js';
 import type { SnapshotChunk, StoreReport } from '../replica/types.js';
 import type { DiskState } from './disk-state.js';
+import { type KeyRange, prefixRange } from './format/keys.js';
 import { merge, performLogWrite, toMergedWrite, type MergedWrite } from './write-log.js';
 import { performSnapshotSave, performStage, sweepSome, type EncodedSnapshot } from './write-table.js';
 
@@ -14,7 +15,7 @@ export type DataJob =
 
 type Job =
   | DataJob
-  | { readonly type: 'sweep'; readonly prefix: number }
+  | { readonly type: 'sweep'; readonly range: KeyRange }
   | { readonly type: 'between'; readonly run: () => Promise<void>; readonly reject: (error: Error) => void };
 
 /** Performs a write. Returns the prefix of the table that the write has made obsolete, if there is one. */
@@ -69,7 +70,7 @@ export class WriteQueue {
 
   /** Queues the deletion of an unused table. */
   sweep(prefix: number): void {
-    this.#push({ type: 'sweep', prefix });
+    this.#push({ type: 'sweep', range: prefixRange(prefix) });
   }
 
   /** Runs `task` after the jobs that are queued now, and before all later ones. Its error does not fail the queue. */
@@ -133,7 +134,8 @@ export class WriteQueue {
       return;
     }
     if (job.type === 'sweep') {
-      if (await sweepSome(this.#disk, job.prefix)) this.#jobs.push(job);
+      const rest = await sweepSome(this.#disk, job.range);
+      if (rest !== undefined) this.#jobs.push({ type: 'sweep', range: rest });
       return;
     }
     const unused = await performDataJob(this.#disk, job);

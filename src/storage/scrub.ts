@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { sameDigest } from '../base/digest.js';
 import { errorMessage } from '../base/error-message.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
-import { isUnreadable, type Pacer } from './database.js';
+import { isUnreadable, type Pacer, required } from './database.js';
 import { DATABASE, IDENTITY_FILE, MARK_FILE } from './directory.js';
 import type { DiskState, OpenDirectory } from './disk-state.js';
 import { decodeIdentity } from './format/identity.js';
@@ -16,10 +16,9 @@ import { GENESIS_KEY, HARD_KEY } from './format/keys.js';
 import { decodeMarkFile } from './format/mark.js';
 import { decodeHardState, unsealGenesis } from './format/records.js';
 import { loadLog } from './load-log.js';
-import { required } from './load-table.js';
 import { SLICE_BYTES } from './pacer.js';
 import type { WriteQueue } from './queue.js';
-import { TableReader } from './snapshot-reader.js';
+import { TableReader } from './table-reader.js';
 
 /** Throws an error for which `isDamage` holds if the store is damaged. Any other error says nothing about the store. */
 export async function scrub(directory: OpenDirectory, disk: DiskState, queue: WriteQueue, pacer: Pacer): Promise<void> {
@@ -66,7 +65,8 @@ function contentsCheck(disk: DiskState, { pace }: Pacer): () => Promise<void> {
   const checkTable = async (): Promise<void> => {
     for (let chunk = await table.next(SLICE_BYTES); chunk !== undefined; chunk = await table.next(SLICE_BYTES))
       await pace(chunk.records.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0));
-    if (table.count !== count || !sameDigest(table.sum, sum))
+    const meta = await table.meta();
+    if (meta.count !== count || !sameDigest(meta.sum, sum))
       throw new CorruptBytes('the state table', 'lacks the latest snapshot');
   };
 

@@ -8,7 +8,7 @@ import { SlicePacer } from './pacer.js';
 import { WriteQueue } from './queue.js';
 import { rewrite } from './rewrite.js';
 import { scrub } from './scrub.js';
-import { TableReader } from './snapshot-reader.js';
+import { TableReader } from './table-reader.js';
 import { encodeSnapshot } from './write-table.js';
 
 /** The pauses after each slice of work. They limit a scrub to 4 MiB/s, and a rewrite to 32 MiB/s. */

@@ -6,7 +6,7 @@ import type { EncodedRecord, SnapshotWrite, SnapshotChunk } from '../replica/typ
 import { encodeStateRecord, recordKey } from '../wire/record/state.js';
 import type { Operation } from './database.js';
 import { commit, type DiskState } from './disk-state.js';
-import { blockKey, metaKey, prefixRange, tableKeys } from './format/keys.js';
+import { blockKey, type KeyRange, metaKey, tableKeys } from './format/keys.js';
 import { encodeTableMeta } from './format/records.js';
 import { TableSum } from './table-sum.js';
 
@@ -108,11 +108,11 @@ export async function performStage(disk: DiskState, chunk: SnapshotChunk): Promi
 }
 
 /**
- * Deletes some records under an unused prefix, and returns true if more remain. The deletion needs no sync, because
- * every start deletes unused prefixes again.
+ * Deletes the first records of an unused range, and returns the rest of the range if any remain. A search from the start
+ * of the table would pass all deleted records again. The deletion needs no sync, because every start deletes unused prefixes again.
  */
-export async function sweepSome(disk: DiskState, prefix: number): Promise<boolean> {
-  await disk.database.clear({ ...prefixRange(prefix), limit: SWEEP_RECORDS });
-  const rest = await disk.database.keys({ ...prefixRange(prefix), limit: 1 }).all();
-  return rest.length > 0;
+export async function sweepSome(disk: DiskState, range: KeyRange): Promise<KeyRange | undefined> {
+  await disk.database.clear({ ...range, limit: SWEEP_RECORDS });
+  const [next] = await disk.database.keys({ ...range, limit: 1 }).all();
+  return next && { gte: next, lt: range.lt };
 }

@@ -8,9 +8,9 @@ import type { EncodedRecord, Event } from '../replica/types.js';
 import { isFinishedKey } from '../wire/record/state.js';
 
 /** The target rate of leases, waiters and finished requests. Their number, not their size, decides a chunk's cost. */
-export const THROTTLED_ITEMS_PER_SECOND = 8_000;
-/** The chunk size while the transfer keeps its rate: about a millisecond of work. */
-export const THROTTLED_CHUNK_BYTES = 16 * 1024;
+export const THROTTLED_ITEMS_PER_SECOND = 100_000;
+/** The chunk size while the transfer keeps its rate: about two milliseconds of work. */
+export const THROTTLED_CHUNK_BYTES = 64 * 1024;
 
 /** The transfer stays throttled for this long after the last client call. */
 export const QUIET_MS = 1_000;

@@ -111,12 +111,20 @@ type Values = ReadonlyMap<string, Uint8Array>;
 /** Returns a fake database with only the methods that loading uses. */
 function databaseOf(values: Values): Database {
   const ordered = [...values].sort(([left], [right]) => (left < right ? -1 : 1));
-  const part: Pick<Database, 'get'> & { iterator(range: { gte: Uint8Array; lt: Uint8Array }): unknown } = {
+  const part: Pick<Database, 'get' | 'iterator' | 'snapshot'> = {
     get: (key) => Promise.resolve(values.get(hex(key))),
-    async *iterator({ gte, lt }) {
-      for (const [key, value] of ordered) {
-        if (key >= hex(gte) && key < hex(lt)) yield await Promise.resolve([unhex(key), value]);
-      }
+    snapshot: () => ({ close: () => Promise.resolve() }),
+    iterator({ gte, lt }) {
+      const entries = ordered
+        .filter(([key]) => key >= hex(gte) && key < hex(lt))
+        .map(([key, value]): [Uint8Array, Uint8Array] => [unhex(key), value]);
+      return {
+        nextv: (size) => Promise.resolve(entries.splice(0, size)),
+        close: () => Promise.resolve(),
+        async *[Symbol.asyncIterator]() {
+          for (const entry of entries) yield await Promise.resolve(entry);
+        },
+      };
     },
   };
   return part as Database;

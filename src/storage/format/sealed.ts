@@ -3,6 +3,7 @@
  * preceding bytes. Numbers are big-endian, as in keys. Strings and byte arrays have a length prefix.
  */
 import { crc32c } from '../../base/digest.js';
+import { plain } from '../../base/plain-bytes.js';
 import { encodeUtf8 } from '../../base/utf8.js';
 import { checkFormatVersion, CorruptBytes } from '../../wire/codec/corrupt.js';
 
@@ -121,7 +122,7 @@ export class RecordReader {
 
   /** Throws {@link CorruptBytes}, naming `what`, unless `bytes` is an intact record of this `kind` and `format`. */
   constructor(bytes: Uint8Array, kind: number, format: number, what: string) {
-    this.#bytes = bytes;
+    this.#bytes = plain(bytes);
     this.#view = viewOf(bytes);
     this.#what = what;
     this.#end = bytes.length - CHECKSUM_BYTES;
@@ -150,11 +151,11 @@ export class RecordReader {
     return getUint64(this.#view, this.#take(8), this.#what);
   }
 
-  /** Length and bytes. Returns a copy. */
+  /** Length and bytes. Returns a view into the record. */
   bytes(): Uint8Array {
     const length = this.uint32();
     const at = this.#take(length);
-    return Uint8Array.prototype.slice.call(this.#bytes, at, at + length);
+    return this.#bytes.subarray(at, at + length);
   }
 
   /** Length and UTF-8 bytes. */

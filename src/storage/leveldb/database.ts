@@ -16,6 +16,8 @@ type NodeLevel = ClassicLevel<Uint8Array, Uint8Array>;
 const nodeLevel = loadLevel as () => typeof ClassicLevel;
 
 const OPTIONS = { keyEncoding: 'view', valueEncoding: 'view', compression: false } as const;
+/** One read of an iterator ends after this many bytes. The default of 16 KiB would wake LevelDB's thread for every 100 leases. */
+const READ_BYTES = 128 * 1024;
 /** A process that was just killed may hold the lock for a moment longer. */
 const LOCK_TRIES = 20;
 const LOCK_RETRY_MS = 100;
@@ -92,7 +94,10 @@ function asDatabase(level: NodeLevel): Database {
       }
       await batch.write(options);
     },
-    iterator: (selection) => database.iterator(selection),
+    iterator: (selection) => {
+      const options = { ...selection, highWaterMarkBytes: READ_BYTES };
+      return database.iterator(options);
+    },
     keys: (selection) => database.keys(selection),
     clear: (selection) => database.clear(selection),
     snapshot: () => database.snapshot(),

@@ -5,9 +5,10 @@
 import { assert, violation } from '../../base/assert.js';
 import { domainProblem, leasedDomainProblem } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
+import { plain } from '../../base/plain-bytes.js';
 import type { Revision } from '../../base/revision.js';
-import { encodeUtf8 } from '../../base/utf8.js';
 import type { RecordKey, StateRecord } from '../../lease/types.js';
+import { asciiString } from '../codec/ascii.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { decodeInternal, pooledEncoder } from '../codec/message.js';
 import {
@@ -31,8 +32,8 @@ export function recordKey(key: RecordKey): Uint8Array {
     case 'coolDown':
     case 'semaphore':
     case 'schedule':
-      // A tag is an ASCII character.
-      return encodeUtf8(String.fromCharCode(TAGS[key.type]) + key.domain);
+      // A tag is an ASCII character. `Buffer.from` uses a pool, whereas `TextEncoder` allocates a buffer for each key.
+      return plain(Buffer.from(String.fromCharCode(TAGS[key.type]) + key.domain));
     case 'waiter':
       return revisionKey(TAGS.waiter, key.queuedAt);
     case 'finished':
@@ -159,7 +160,8 @@ function readKey(key: Uint8Array): RecordKey {
 }
 
 function domainKey(key: Uint8Array, problemOf: (text: string) => string | undefined): Domain {
-  const text = Buffer.from(key.buffer, key.byteOffset + 1, key.length - 1).toString('latin1');
+  const text = asciiString(key, 1, key.length);
+  if (text === undefined) throw new CorruptBytes(KEY, 'domain is too long, or is not ASCII');
   const problem = problemOf(text);
   if (problem !== undefined) throw new CorruptBytes(KEY, `domain ${problem}`);
   return text as Domain;

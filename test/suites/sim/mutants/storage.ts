@@ -180,9 +180,9 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'table-sum-off',
     area: 'storage',
-    file: 'src/storage/load-table.ts',
-    text: 'if (sum.count !== meta.count || !sameDigest(sum.sum, meta.sum)) {',
-    replacement: 'if (sum.count < 0 || !sameDigest(meta.sum, meta.sum)) {',
+    file: 'src/storage/table-reader.ts',
+    text: 'if (count === meta.count && sameDigest(sum, meta.sum)) return;',
+    replacement: 'if (count >= 0 && sameDigest(sum, sum)) return;',
     rule: 'A state table is accepted only if its record count and checksum match those of the last snapshot.',
     source: 'docs/internals/storage.md',
   },
