@@ -33,9 +33,11 @@ then gives the remaining time of the freeze in "grantFreezeLeftMs".`,
       const { lease, leftMs, queueLength, waiters, coolDownLeftMs } = answer;
       const slots = lease === undefined ? await takenSlots(cluster, domain, freshness) : [];
       const isHeld = lease !== undefined || slots.some((slot) => slot.lease !== undefined);
-      const freezeLeftMs = isHeld ? undefined : await grantFreezeLeftMs(cluster, io);
-      // Only the leader describes a schedule, and a local read must work without it.
-      const schedule = isHeld || freshness === 'local' ? undefined : await readScheduleForHint(cluster, domain);
+      const [freezeLeftMs, schedule] = await Promise.all([
+        isHeld ? undefined : grantFreezeLeftMs(cluster, io),
+        // Only the leader describes a schedule, and a local read must work without it.
+        isHeld || freshness === 'local' ? undefined : readScheduleForHint(cluster, domain),
+      ]);
       print(
         io,
         input.has('json'),
