@@ -1,51 +1,58 @@
 /**
- * Bundles the command's own modules into `dist/cli/main.js` and its chunks, because Node loads a few large files faster than
- * hundreds of small ones. Packages stay outside, so that users still get their security patches.
+ * Bundles the command and its watchdog, because Node loads a few large files faster than hundreds of small ones. The npm package gets
+ * `dist/command`, which leaves packages outside, so that users still get their security patches. The server archive, the
+ * wheel and the image get `dist/command-with-packages` in its place.
  */
 import { isAbsolute, join, relative, sep } from 'node:path';
-import { readdirSync, rmSync } from 'node:fs';
 import { build } from 'rolldown';
 import { root } from './prepare.js';
 
-const OUT = join(root, 'dist/cli');
-/** The chunks lie beside `main.js`, so that the same relative path reaches a file from each of them. */
-const CHUNK_PREFIX = 'main-';
+const DIST = join(root, 'dist');
 
-/**
- * Returns the specifier with which a chunk imports a built file.
- * @param {string} path absolute
- */
-function fromChunk(path) {
-  return `./${relative(OUT, path).replaceAll(sep, '/')}`;
-}
+/** The packages that a frequent command or a node's start loads, and that need no files of their own. */
+const OFTEN_LOADED = /^(@grpc\/grpc-js|@prometheus-io\/client|commander|fastest-levenshtein|protobufjs|yaml|zod)(\/|$)/;
+/** grpc-js loads this package only for features that read its own `.proto` files. */
+const PROTO_LOADER = '@grpc/proto-loader';
 
-/** @type {import('rolldown').Plugin} */
+/** @type {import('rolldown').Plugin} A module that finds files relative to itself must still find them. */
 const IN_PLACE = {
   name: 'in-place',
-  // These files call `require` lazily or read `__dirname`, and must keep doing so from their own folder.
-  resolveId: {
-    filter: { id: /\.cjs$/ },
-    handler: (specifier, importer = '') => ({ id: fromChunk(join(importer, '..', specifier)), external: true }),
-  },
-  // A module that finds files relative to itself must still find them.
   transform: {
     filter: { code: 'import.meta.url' },
-    handler: (code, id) => code.replaceAll('import.meta.url', `new URL('${fromChunk(id)}', import.meta.url).href`),
+    handler(code, id) {
+      const path = JSON.stringify(`/../${relative(DIST, id).replaceAll(sep, '/')}`);
+      return code.replaceAll('import.meta.url', `require('node:url').pathToFileURL(__dirname + ${path}).href`);
+    },
   },
 };
 
-for (const name of readdirSync(OUT)) if (name.startsWith(CHUNK_PREFIX)) rmSync(join(OUT, name));
-await build({
-  input: { main: join(OUT, 'entry.js') },
-  platform: 'node',
-  // The input is JavaScript. The root's tsconfig.json names projects that a partial copy of the repository lacks.
-  tsconfig: false,
-  external: (id) => !id.startsWith('.') && !isAbsolute(id),
-  plugins: [IN_PLACE],
-  output: {
-    dir: OUT,
-    chunkFileNames: `${CHUNK_PREFIX}[name]-[hash].js`,
-    postBanner: ({ isEntry }) => (isEntry ? '#!/usr/bin/env node' : ''),
-    comments: false,
-  },
+/**
+ * @param {string} folder below `dist`
+ * @param {(name: string, importer: string) => boolean} includes is asked about each import of a package
+ */
+async function bundle(folder, includes) {
+  await build({
+    input: { entry: join(DIST, 'cli/entry.js'), watchdog: join(DIST, 'watchdog/watchdog-main.js') },
+    platform: 'node',
+    // The input is JavaScript. The root's tsconfig.json names projects that a partial copy of the repository lacks.
+    tsconfig: false,
+    external: (id, importer = '') => !id.startsWith('.') && !isAbsolute(id) && !includes(id, importer),
+    plugins: [IN_PLACE],
+    output: {
+      dir: join(DIST, folder),
+      cleanDir: true,
+      // An ES import of a built-in module runs all its lazy getters, which load `fetch` and WebCrypto, for example.
+      format: 'cjs',
+      dynamicImportInCjs: false,
+      entryFileNames: '[name].cjs',
+      chunkFileNames: '[name]-[hash].cjs',
+      comments: false,
+    },
+  });
+}
+
+await bundle('command', () => false);
+await bundle('command-with-packages', (name, importer) => {
+  const isDependency = !importer.startsWith(DIST);
+  return isDependency ? name !== PROTO_LOADER : OFTEN_LOADED.test(name);
 });

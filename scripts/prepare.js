@@ -151,7 +151,7 @@ export function build({ typeCheck = false } = {}) {
   const inputs = [...BUILD_RECORDS, 'package.json', 'scripts/bundle-command.js', 'scripts/commonjs.js'];
   if (writtenAt(COMMONJS_RECORD) >= Math.max(...inputs.map(writtenAt))) return;
   step("The command's bundle", process.execPath, ['scripts/bundle-command.js']);
-  // npx runs this file as a program, and the bundler does not make it executable.
+  // npx runs this file as a program, and the compiler does not make it executable.
   chmodSync(join(root, COMMAND), 0o755);
   step('The CommonJS build', process.execPath, ['scripts/commonjs.js']);
 }

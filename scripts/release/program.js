@@ -1,6 +1,6 @@
 /** Selects the files of a built repository that the `fencepost` command needs at run time, the alert rules and the manual. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { filesIn, normaliseModes, put } from './files.js';
 import { removeDeadLinks } from './links.js';
@@ -46,6 +46,9 @@ export function copyProgram(from, to) {
 export function writeProgram(from, to, node) {
   copyProgram(from, to);
   removeDeadLinks(to);
+  // This folder fixes the versions of its packages anyway, so it gets the bundle that includes them.
+  rmSync(join(to, 'dist/command'), { recursive: true });
+  renameSync(join(to, 'dist/command-with-packages'), join(to, 'dist/command'));
   // classic-level ships binaries for every platform, so an installation from macOS works here. Keep only the one in use.
   const prebuilds = join(to, 'node_modules/classic-level/prebuilds');
   for (const system of readdirSync(prebuilds)) {

@@ -1,23 +1,7 @@
-/** The entry point of the command. The build bundles it with its imports into `dist/cli/main.js`. */
+/** Connects the command to its process. The build bundles this module with its imports, and `main.ts` starts it. */
 import { isatty } from 'node:tty';
 import { EXIT } from './io.js';
 import { normalised, runProgram } from './program.js';
-
-const words = await normalised(process.argv.slice(2));
-
-/** Whether the command exits when its output pipe is closed, as in `fencepost watch | head`. */
-const endsWithReader =
-  ['watch', 'list', 'dev', 'start'].includes(words[0] ?? '') ||
-  (words[0] === 'elect' && words.some((word) => word === '--listen' || word === '-l'));
-
-// Every other command finishes its work, so that its exit code is meaningful even if its output is not read.
-process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  if (error.code !== 'EPIPE') throw error;
-  if (endsWithReader) process.exit(EXIT.ok);
-});
-// A failure of standard error cannot be reported anywhere, and must not replace the exit code. Nor may it end `run`,
-// which would leave its command without renewals.
-process.stderr.on('error', () => undefined);
 
 /** Waits for an empty write, which completes after all earlier ones. Unlike `drain`, it also fires on a closed pipe. */
 function drained(): Promise<void> {
@@ -46,17 +30,40 @@ async function ask(question: string): Promise<string> {
   }
 }
 
-process.exitCode = await runProgram(words, {
-  out: (text) => {
-    process.stdout.write(`${text}\n`);
-  },
-  drained,
-  err,
-  ask: isatty(0) ? ask : undefined,
-  colour: process.stdout.isTTY && process.env['NO_COLOR'] === undefined,
-  folder: process.cwd(),
-  environment: process.env,
-  // The client loads on demand, so that `--help`, `--version` and usage errors do not wait for it.
-  connect: async (endpoints, timeoutMs, tls, bearer, notice = err) =>
-    (await import('./connection/connect.js')).connect(endpoints, timeoutMs, tls, bearer, notice),
-});
+function handleClosedOutput(words: readonly string[]): void {
+  // These commands exit when their output pipe is closed, as in `fencepost watch | head`.
+  const endsWithReader =
+    ['watch', 'list', 'dev', 'start'].includes(words[0] ?? '') ||
+    (words[0] === 'elect' && words.some((word) => word === '--listen' || word === '-l'));
+
+  // Every other command finishes its work, so that its exit code is meaningful even if its output is not read.
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EPIPE') throw error;
+    if (endsWithReader) process.exit(EXIT.ok);
+  });
+  // A failure of standard error cannot be reported anywhere, and must not replace the exit code. Nor may it end `run`,
+  // which would leave its command without renewals.
+  process.stderr.on('error', () => undefined);
+}
+
+/** Runs the command line of this process, and sets its exit code. */
+export async function main(): Promise<void> {
+  const words = await normalised(process.argv.slice(2));
+  handleClosedOutput(words);
+  // All work and all output have ended by then. A natural exit would first take the heap apart.
+  process.once('beforeExit', () => process.exit());
+  process.exitCode = await runProgram(words, {
+    out: (text) => {
+      process.stdout.write(`${text}\n`);
+    },
+    drained,
+    err,
+    ask: isatty(0) ? ask : undefined,
+    colour: process.stdout.isTTY && process.env['NO_COLOR'] === undefined,
+    folder: process.cwd(),
+    environment: process.env,
+    // The client loads on demand, so that `--help`, `--version` and usage errors do not wait for it.
+    connect: async (endpoints, timeoutMs, tls, bearer, notice = err) =>
+      (await import('./connection/connect.js')).connect(endpoints, timeoutMs, tls, bearer, notice),
+  });
+}

@@ -38,30 +38,38 @@ function arm({ deadlineMs }: Orders): void {
   if (deadlineMs !== undefined) deadline = setTimeout(expire, Math.max(0, deadlineMs - machineMs()));
 }
 
-try {
-  for await (const line of createInterface({ input: process.stdin })) {
-    orders = JSON.parse(line) as Orders;
-    descendants = new Descendants(orders.scope);
-    arm(orders);
+/** Resolves when the owner has ended. */
+async function followOrders(): Promise<void> {
+  try {
+    for await (const line of createInterface({ input: process.stdin })) {
+      orders = JSON.parse(line) as Orders;
+      descendants = new Descendants(orders.scope);
+      arm(orders);
+    }
+  } catch {
+    // The owner died in the middle of a line, or with unread input. The previous orders apply.
   }
-} catch {
-  // The owner died in the middle of a line, or with unread input. The previous orders apply.
 }
 
-if (orders !== undefined && !descendants.isGone()) {
-  descendants.signal(orders.stopSignal);
-  const grace = setTimeout(kill, orders.killAfterMs);
-  const [, , name = ''] = process.argv;
-  const text = `fencepost ${name}: The lease is no longer renewed, because ${name} has died. The command gets ${orders.stopSignal}.\n`;
-  if (orders.deadlineMs !== undefined) write(3, text, () => undefined);
-  await descendants.untilGone();
-  clearTimeout(grace);
+async function cleanUp(): Promise<void> {
+  if (orders !== undefined && !descendants.isGone()) {
+    descendants.signal(orders.stopSignal);
+    const grace = setTimeout(kill, orders.killAfterMs);
+    const [, , name = ''] = process.argv;
+    const text = `fencepost ${name}: The lease is no longer renewed, because ${name} has died. The command gets ${orders.stopSignal}.\n`;
+    if (orders.deadlineMs !== undefined) write(3, text, () => undefined);
+    await descendants.untilGone();
+    clearTimeout(grace);
+  }
+  clearTimeout(deadline);
+  if (orders?.folder !== undefined) await rm(orders.folder, { recursive: true, force: true, maxRetries: 10 });
+  if (orders?.release !== undefined) {
+    const { words, cwd } = orders.release;
+    const main = fileURLToPath(new URL('../cli/main.js', import.meta.url));
+    // The call has its own time limit. If it fails, the lease expires.
+    spawnSync(process.execPath, [main, ...words], { cwd: existsSync(cwd) ? cwd : '/', stdio: ['ignore', 'ignore', 3] });
+  }
 }
-clearTimeout(deadline);
-if (orders?.folder !== undefined) await rm(orders.folder, { recursive: true, force: true, maxRetries: 10 });
-if (orders?.release !== undefined) {
-  const { words, cwd } = orders.release;
-  const main = fileURLToPath(new URL('../cli/main.js', import.meta.url));
-  // The call has its own time limit. If it fails, the lease expires.
-  spawnSync(process.execPath, [main, ...words], { cwd: existsSync(cwd) ? cwd : '/', stdio: ['ignore', 'ignore', 3] });
-}
+
+// The bundle is CommonJS, which has no `await` at the top level.
+void followOrders().then(cleanUp);

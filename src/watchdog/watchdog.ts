@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { machineMs, type Orders } from './orders.js';
 
 // Tests load this module from `src`, so the path leads through the package's root.
-const MAIN = fileURLToPath(new URL('../../dist/watchdog/watchdog-main.js', import.meta.url));
+const MAIN = fileURLToPath(new URL('../../dist/command/watchdog.cjs', import.meta.url));
 
 /** The watchdog has its own session, so a signal to its owner's process group does not reach it. */
 export class Watchdog {

@@ -60,7 +60,8 @@ async function campaign(input: Input, io: Io): Promise<number> {
   const connection = readEndpoints(input, io);
   input.finish();
   const json = input.has('json');
-  return await Session.use({ name: 'elect', connection, holder: args.holder, json }, io, async (session) => {
+  const options = { name: 'elect', connection, holder: args.holder, json, hasJob: job !== undefined };
+  return await Session.use(options, io, async (session) => {
     if (job !== undefined) return await leadWith(session, args, job);
     const { code } = await leadOnce(session, args, (lease) => {
       const view = viewOf(lease);

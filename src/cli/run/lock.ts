@@ -39,7 +39,8 @@ With a command, the exit codes of "fencepost run" apply.`,
     const connection = readEndpoints(input, io);
     input.finish();
     const json = input.has('json');
-    return await Session.use({ name: 'lock', connection, holder: args.holder, json }, io, async (session) => {
+    const options = { name: 'lock', connection, holder: args.holder, json, hasJob: job !== undefined };
+    return await Session.use(options, io, async (session) => {
       if (job !== undefined) {
         const run = await session.prepare(job, args);
         return typeof run === 'number' ? run : await withLease(session, args, run);

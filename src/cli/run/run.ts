@@ -54,7 +54,8 @@ ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} t
     const job = readJob(input, command, args.ttlMs);
     const connection = readEndpoints(input, io);
     input.finish();
-    return await Session.use({ name: 'run', connection, holder: args.holder, json: false }, io, async (session) => {
+    const options = { name: 'run', connection, holder: args.holder, json: false, hasJob: true };
+    return await Session.use(options, io, async (session) => {
       const run = await session.prepare(job, args);
       return typeof run === 'number' ? run : await withLease(session, args, run);
     });

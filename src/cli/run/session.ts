@@ -33,6 +33,8 @@ export interface SessionOptions {
   readonly connection: ConnectionSettings;
   readonly holder: string;
   readonly json: boolean;
+  /** Whether the session will run a command. */
+  readonly hasJob: boolean;
   /** Whether the process is a replica of a schedule. Its command then finishes after the first SIGINT or SIGTERM. */
   readonly isScheduled?: boolean;
 }
@@ -101,9 +103,16 @@ export class Session {
     const terminal = readTerminal();
     // In a shared group, Ctrl-C would reach a command that may finish.
     this.#terminal = options.isScheduled === true ? { ...terminal, sharesGroup: false } : terminal;
-    this.client = connectClient(options.connection, options.holder, (text) => {
-      io.err(text);
-    });
+    // The first watchdog's process starts while this one loads gRPC.
+    this.#watchdog = options.hasJob ? new Watchdog(options.name) : undefined;
+    try {
+      this.client = connectClient(options.connection, options.holder, (text) => {
+        io.err(text);
+      });
+    } catch (error) {
+      this.#watchdog?.close();
+      throw error;
+    }
     this.#signals = new Signals(this.#terminal);
     this.onSignal();
   }
@@ -161,13 +170,14 @@ export class Session {
     const { isScheduled = false } = this.#options;
     // A replica outlasts a later problem, which fails only the attempt and so shows as the schedule's last error.
     const skipsChecks = isScheduled && this.#hasPrepared;
+    const unusedWatchdog = this.#hasPrepared ? undefined : this.#watchdog;
     this.#hasPrepared = true;
     // A grant that is wasted on a missing program would use up a minimum hold, or create a schedule.
     if (!skipsChecks && (isScheduled || (args.minHoldMs ?? 0) > 0)) {
       const error = findProgramError(job.command[0] ?? '', this.#io.environment['PATH']);
       if (error !== undefined) return this.#exitCodeOf({ type: 'notStarted', error }, job);
     }
-    const watchdog = new Watchdog(this.#options.name);
+    const watchdog = unusedWatchdog ?? new Watchdog(this.#options.name);
     this.#watchdog = watchdog;
     const problem = await watchdog.started;
     if (this.interrupted.aborted) return this.interruptedCode;

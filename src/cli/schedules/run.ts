@@ -45,7 +45,14 @@ export async function runReplica(input: Input, io: Io): Promise<number> {
   const job = readJob(input, command, args.ttlMs);
   const connection = readEndpoints(input, io);
   input.finish();
-  const options = { name: 'schedule run', connection, holder: args.holder, json: false, isScheduled: true };
+  const options = {
+    name: 'schedule run',
+    connection,
+    holder: args.holder,
+    json: false,
+    hasJob: true,
+    isScheduled: true,
+  };
   return await Session.use(options, io, (session) => doRuns(session, args, timing, job));
 }
 
