@@ -40,6 +40,15 @@ const AIMS = [
   { ...CONTENDED, system: 'go', over: ZOOKEEPER, atLeast: 2 },
   { ...WATCHED, system: 'fencepost', over: { load: '0 watchers' }, atLeast: 0.35 },
   { table: 'group, idle', load: 'TTL 15 s', system: 'fencepost', figure: 'nodes, % of a core', atMost: 7 },
+  ...SIZES.full.bulk.flatMap(({ leases }) => {
+    const bulk = { table: `bulk, ${format(leases)} leases`, system: 'fencepost', figure: 's' };
+    return [
+      { ...bulk, load: 'wiped follower', over: ETCD, atMost: 4 },
+      { ...bulk, load: 'backup', over: ETCD, atMost: 2 },
+      { ...bulk, load: 'restore', over: ETCD, atMost: 2 },
+      { ...bulk, load: 'restart', over: ETCD, atMost: 1 },
+    ];
+  }),
   { ...MILLION, system: 'fencepost', figure: 'largest RSS MB', atMost: 1_000 },
 ];
 

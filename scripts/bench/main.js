@@ -9,6 +9,8 @@ import { cleanUp } from './processes.js';
 import { markdown } from './results.js';
 import { Session } from './session.js';
 import { findSystems } from './systems/index.js';
+import { bulk } from './workloads/bulk.js';
+import { command } from './workloads/command.js';
 import { expiry } from './workloads/expiry.js';
 import { fleet, fleetLifelines, fleetWatch } from './workloads/fleet.js';
 import { follower } from './workloads/follower.js';
@@ -18,7 +20,7 @@ import { group } from './workloads/group.js';
 import { halfway } from './workloads/halfway.js';
 import { growth } from './workloads/growth.js';
 import { million } from './workloads/million.js';
-import { lostDisk, scrub } from './workloads/repair.js';
+import { lostDisk } from './workloads/repair.js';
 import { schedules } from './workloads/schedules.js';
 import { steady } from './workloads/steady.js';
 import { watchers } from './workloads/watchers.js';
@@ -37,7 +39,8 @@ const WORKLOADS = {
   outage,
   halfway,
   'lost-disk': lostDisk,
-  scrub,
+  bulk,
+  command,
   'dead-holder': deadHolder,
   schedules,
   group,
@@ -63,7 +66,7 @@ Columns in µs are the CPU time of all threads per cycle (per lease in expiry).
 A load of 64 × 1 is 64 clients with 1 cycle in flight each. The system fencepost is the TypeScript client.
 A fleet's connections are all TCP connections that the machine opened or tried in a phase, including its start or fault.
 The benchmark's own probes of starting nodes add about a thousand to a start or a rolling restart on slow hosts.
-The workloads group, million, growth, lost-disk and scrub measure one build only. In scrub, the runs are windows of one run.`;
+The workloads group, million, growth and lost-disk measure one build only.`;
 
 const options = optionsOrExit();
 const systems = await findSystems(options).catch((error) => {

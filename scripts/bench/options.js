@@ -27,7 +27,8 @@ const WORKLOADS = [
   'schedules',
   'halfway',
   'lost-disk',
-  'scrub',
+  'bulk',
+  'command',
   'guards',
 ];
 
@@ -51,7 +52,8 @@ Workloads: ${DEFAULT_WORKLOADS.join(', ')}.
 All of these run by default, and growth includes watchers. These run only when they are named: million-memory, guards,
 dead-holder (with a crash grace), halfway (one node half broken; needs root), lost-disk (the repair of a wiped node),
 schedules (idle ones beside as many waiters),
-scrub (latency while the nodes reread their data), and the fleets of idle clients: fleet (holders and waiters),
+command (the time of get and run), bulk (list, backup, restore, restart and repair with many leases, and what such
+upkeep costs the clients), and the fleets of idle clients: fleet (holders and waiters),
 fleet-watch (watchers) and fleet-lifelines (TypeScript or Go with a crash grace, also behind nginx).
 
   --systems NAME,…       some of ${DEFAULT_SYSTEMS.join(', ')} (default: all);
@@ -82,7 +84,8 @@ fleet-watch (watchers) and fleet-lifelines (TypeScript or Go with a crash grace,
   --size NAME            full (default); short, for a quick comparison; smoke, which only shows that it works
   --chart FILE           draw cycles and contended into an SVG file
 
-ETCD_BIN names the etcd program (default: etcd on the path). The peers, go, unary, network and watchers need Go.
+ETCD_BIN names the etcd program (default: etcd on the path); bulk and command need etcdctl and etcdutl beside it.
+The peers, go, unary, network and watchers need Go.
 The workload jobs needs PostgreSQL: Debian's, or the folder of binaries in FENCEPOST_POSTGRES_BIN.`;
 
 /**

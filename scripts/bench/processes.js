@@ -1,5 +1,6 @@
 /** Owns the benchmark's child processes and temporary directories. None of them outlives the benchmark. */
 import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,13 +29,29 @@ for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP'])) {
  * Starts a program. It inherits no `FENCEPOST_` or `ETCD_` variable, because those would change a server's settings.
  * @param {readonly string[]} command the program and its arguments
  * @param {import('node:child_process').StdioOptions} stdio
+ * @param {Record<string, string>} variables further ones for its environment
  */
-export function startProcess([program = '', ...args], stdio) {
+export function startProcess([program = '', ...args], stdio, variables = {}) {
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(FENCEPOST|ETCD)_/.test(name)));
-  const child = spawn(program, args, { stdio, env });
+  const child = spawn(program, args, { stdio, env: { ...env, ...variables } });
   running.add(child);
   child.once('exit', () => running.delete(child));
   return child;
+}
+
+/**
+ * Runs a program to its end, and returns the seconds that it took. Throws if it fails.
+ * @param {readonly string[]} command
+ * @param {Record<string, string>} [variables]
+ */
+export async function timeProcess(command, variables) {
+  const start = performance.now();
+  const child = startProcess(command, ['ignore', 'ignore', 'pipe'], variables);
+  let errors = '';
+  child.stderr?.on('data', (text) => (errors += String(text)));
+  await once(child, 'close');
+  if (child.exitCode !== 0) throw new Error(`${command.join(' ')} failed: ${errors.slice(-1_000)}`);
+  return (performance.now() - start) / 1_000;
 }
 
 /**

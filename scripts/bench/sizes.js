@@ -25,6 +25,11 @@ const FULL = {
   /** A fault outlasts the default TTL. `health` and `can-stop` are asked after half of it. */
   halfway: { faultMs: 25_000, afterStopMs: 20_000 },
   lostDisk: { leases: 100_000 },
+  /** The clusters grow from one step to the next. */
+  bulk: [
+    { leases: 100_000, runs: 3 },
+    { leases: 1_000_000, runs: 1 },
+  ],
   schedules: { count: 10_000, idleMs: 20_000 },
   /** A larger storm has a longer TTL, because its holder must renew the leases until all are granted. */
   storms: [
@@ -54,6 +59,7 @@ export const SIZES = {
     fleet: { ...FULL.fleet, clients: 300, idleMs: 5_000 },
     storms: [{ leases: 50_000, ttlMs: 15_000 }],
     liveLeases: { few: 1_000, many: 100_000 },
+    bulk: [{ leases: 100_000, runs: 3 }],
   },
   smoke: {
     name: 'smoke',
@@ -68,6 +74,7 @@ export const SIZES = {
     fleet: { clients: 12, ttlMs: 12_000, idleMs: 500, recoveryMs: 1_000, restartGapMs: 100 },
     halfway: { faultMs: 3_000, afterStopMs: 500 },
     lostDisk: { leases: 500 },
+    bulk: [{ leases: 500, runs: 1 }],
     schedules: { count: 5, idleMs: 1_500 },
     storms: [{ leases: 500, ttlMs: 3_000 }],
     liveLeases: { few: 10, many: 500 },

@@ -81,11 +81,18 @@ if (process.env['FENCEPOST_BENCH_SYSTEMS'] === 'all') {
     expect(output.match(/\| fencepost +\| 1 +\| [\d.]+ +\| 0 /g), output).toHaveLength(2);
   });
 
-  test('the benchmark measures acquires during and after a scrub, and its duration', async () => {
-    const output = await bench('scrub --systems fencepost', {});
+  test('the benchmark measures the operations on the whole state, and no upkeep loses a lease', async () => {
+    const output = await bench('bulk --systems fencepost', {});
 
-    for (const row of ['all nodes scrub', 'between scrubs', 'one node'])
-      expect(output).toMatch(new RegExp(`\\| ${row} +\\| fencepost +\\| \\d+ +\\| \\d`));
+    for (const row of ['list', 'backup', 'restore', 'restart', 'wiped follower'])
+      expect(output).toMatch(new RegExp(`\\| ${row} +\\| fencepost +\\| 1 +\\| \\d`));
+    expect(output.match(/\| fencepost +\| 1 +\| 0 /g), output).toHaveLength(6);
+  });
+
+  test('the benchmark measures the commands of the server archive', async () => {
+    const output = await bench('command --systems fencepost', {});
+
+    expect(output.match(/\| fencepost +\| \d+ +\| \d/g), output).toHaveLength(2);
   });
 
   test('the benchmark measures a leader and a follower that fail halfway', async (context) => {
