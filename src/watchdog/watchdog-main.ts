@@ -71,5 +71,5 @@ async function cleanUp(): Promise<void> {
   }
 }
 
-// The bundle is CommonJS, which has no `await` at the top level.
-void followOrders().then(cleanUp);
+// oxlint-disable-next-line typescript/no-floating-promises -- the bundle has no top-level await, and a rejection ends the process
+followOrders().then(cleanUp);

@@ -11,7 +11,7 @@ export function tick(context: Context, leadership: Leadership): void {
   scanCoolDowns(context, leadership);
   const { scan } = leadership.holds;
   const { starts } = context.holds;
-  if (starts === undefined || starts.size === 0 || context.time.nowMs < scan.dueAt) return;
+  if (starts.size === 0 || context.time.nowMs < scan.dueAt) return;
   scan.domains ??= starts.keys();
   if (!checkpointHolds(context, leadership, scan.domains, false)) return;
   scan.domains = undefined;
