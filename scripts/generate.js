@@ -9,7 +9,6 @@ import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { format } from 'oxfmt';
 import { publicDescriptors, reflectionIndex } from './generate/descriptors.js';
-import { goMessages } from './generate/go.js';
 import { guardFiles, mysqlProtectFile } from './generate/guards.js';
 import { internalCodecs, internalTypes } from './generate/internal.js';
 import { openApi } from './generate/openapi.js';
@@ -34,7 +33,6 @@ const files = {
   ...quickStartFiles(),
   ...(await guardFiles()),
   ...(await timeFiles()),
-  'clients/go/internal/generated/lease.go': goMessages(api),
   'proto/fencepost-v1.binpb': descriptors,
   'src/base/generated/internal.ts': internalTypes(internal),
   'src/dashboard/generated/v1.ts': jsonTypes(api),

@@ -126,7 +126,7 @@ func (a *acquisition) readRevision(ctx context.Context) error {
 		if first && a.options.OnRetry == nil && a.options.Wait > a.transport.callTimeout+times.FirstWarning {
 			limits.timeout = min(limits.timeout, times.FirstWarning)
 		}
-		_, err := call[pb.GetResponse](ctx, a.transport, probe(a.domain), limits)
+		_, err := call[*pb.GetResponse](ctx, a.transport, probe(a.domain), limits)
 		if err == nil {
 			break
 		}
@@ -144,9 +144,9 @@ func (a *acquisition) readRevision(ctx context.Context) error {
 func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, err error) {
 	request := &pb.AcquireRequest{
 		Domain:       a.domain,
-		RequestID:    uuid.NewV4().String(),
+		RequestId:    uuid.NewV4().String(),
 		Holder:       a.transport.holder,
-		TTLMs:        toMillis(a.options.TTL),
+		TtlMs:        toMillis(a.options.TTL),
 		WaitMs:       toMillis(min(max(a.waitLeft(), 0), times.MaxWait)),
 		WaitForever:  a.waitLeft() > times.MaxWait,
 		Metadata:     a.options.Metadata,
@@ -156,7 +156,7 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 		MinHoldMs:    toMillis(a.options.MinHold),
 		Shared:       a.options.Shared,
 		CrashGraceMs: toMillis(a.options.CrashGrace),
-		LifelineID:   a.lifelineID,
+		LifelineId:   a.lifelineID,
 		Schedule:     a.schedule,
 	}
 	// live is true while the id may hold a lease or a queue position, or a delayed copy of the call may still get one.
@@ -175,9 +175,9 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 	for {
 		limits := a.limits()
 		limits.poll, limits.slack = poll, slack
-		r.tellsDeadline = request.LifelineID != "" && r.lane != polls
+		r.tellsDeadline = request.LifelineId != "" && r.lane != polls
 		poll = 0
-		got, err := call[pb.AcquireResponse](ctx, a.transport, r, limits)
+		got, err := call[*pb.AcquireResponse](ctx, a.transport, r, limits)
 		if err != nil {
 			failure := callError(err)
 			live = live || failure.OutcomeUnknown
@@ -189,25 +189,25 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 			return nil, failure.Code == codeRequestTooOld, err
 		}
 		switch body := got.body; {
-		case body.Granted != nil:
+		case body.GetGranted() != nil:
 			live = true
 			return a.accept(ctx, request, got)
-		case body.Queued != nil:
+		case body.GetQueued() != nil:
 			live = true
-			poll, slack = times.PollTimeout, fromMillis(body.Queued.SlackMs)
+			poll, slack = times.PollTimeout, fromMillis(body.GetQueued().SlackMs)
 			r.lane = polls
 			// The cluster ends the wait with wait_over, unless WaitForever or a failover has extended it.
 			if a.waitLeft() <= 0 {
-				return nil, false, a.notGranted("wait_over", body.Queued.Current, body.Header)
+				return nil, false, a.notGranted("wait_over", body.GetQueued().Current, body.Header)
 			}
-		case body.NotGranted != nil:
+		case body.GetNotGranted() != nil:
 			// After wait_over the cluster has recorded the id as ended, so no copy of the call can be granted.
-			waitOver := reasonOf(body.NotGranted.Reason) == "wait_over"
+			waitOver := reasonOf(body.GetNotGranted().Reason) == "wait_over"
 			live = !waitOver && (live || got.earlierUnknown)
 			return nil, false, a.rejection(body)
-		case body.Ended != nil:
+		case body.GetEnded() != nil:
 			live = false
-			return nil, true, a.timedOut("the request ended (" + reasonOf(body.Ended.Reason) + ") before its grant arrived")
+			return nil, true, a.timedOut("the request ended (" + reasonOf(body.GetEnded().Reason) + ") before its grant arrived")
 		default:
 			live = true
 			return nil, false, unexpected("the acquire of %s has an outcome that this client does not know", a.domain)
@@ -216,43 +216,43 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 }
 
 func (a *acquisition) rejection(body *pb.AcquireResponse) *NotGrantedError {
-	reason := reasonOf(body.NotGranted.Reason)
+	reason := reasonOf(body.GetNotGranted().Reason)
 	// If the wait ran out between two request ids, the last one did not queue.
 	if a.options.Wait > 0 && a.waitLeft() <= 0 && (reason == "held" || reason == "cool_down") {
 		reason = "wait_over"
 	}
-	rejection := a.notGranted(reason, body.NotGranted.Current, body.Header)
-	rejection.CoolDownLeft = fromMillis(body.NotGranted.CoolDownLeftMs)
+	rejection := a.notGranted(reason, body.GetNotGranted().Current, body.Header)
+	rejection.CoolDownLeft = fromMillis(body.GetNotGranted().CoolDownLeftMs)
 	return rejection
 }
 
-func (a *acquisition) notGranted(reason string, current pb.Lease, from pb.ResponseHeader) *NotGrantedError {
+func (a *acquisition) notGranted(reason string, current *pb.Lease, from *pb.ResponseHeader) *NotGrantedError {
 	return &NotGrantedError{
 		Domain:       a.domain,
 		Reason:       reason,
 		Current:      infoOf(current, from),
-		LifelineNote: current.Lifeline.Explanation,
+		LifelineNote: current.GetLifeline().GetExplanation(),
 	}
 }
 
 // accept checks a grant and turns it into a lease. Its results are those of request.
-func (a *acquisition) accept(ctx context.Context, request *pb.AcquireRequest, got reply[pb.AcquireResponse]) (*Lease, bool, error) {
-	grant := got.body.Granted
+func (a *acquisition) accept(ctx context.Context, request *pb.AcquireRequest, got reply[*pb.AcquireResponse]) (*Lease, bool, error) {
+	grant := got.body.GetGranted()
 	name := grant.Domain
 	if request.Slots > 1 {
 		name, _, _ = strings.Cut(name, "#")
 	}
-	if got.body.RequestID != request.RequestID || name != a.domain || grant.Token <= 0 {
+	if got.body.RequestId != request.RequestId || name != a.domain || grant.Token <= 0 {
 		return nil, false, unexpected("the response to the acquire of %s belongs to another call", a.domain)
 	}
 	const ignored = "a node ignored the %s of %s, so the grant was withdrawn: upgrade all members first"
 	if grant.MinHoldMs != request.MinHoldMs {
 		return nil, false, unexpected(ignored, "minimum hold", a.domain)
 	}
-	if request.Shared && grant.Share.Token == 0 {
+	if request.Shared && grant.GetShare().GetToken() == 0 {
 		return nil, false, unexpected(ignored, "shared mode", a.domain)
 	}
-	if request.Schedule != nil && grant.Run.Attempt == 0 {
+	if request.Schedule != nil && grant.GetRun().GetAttempt() == 0 {
 		// The error is retryable, so that the job starts when the upgrade has ended.
 		return nil, false, &Error{Code: codeNodeBehind, Message: fmt.Sprintf(ignored, "schedule", a.domain), Retryable: true}
 	}
@@ -268,7 +268,7 @@ func (a *acquisition) accept(ctx context.Context, request *pb.AcquireRequest, go
 	if grant.CrashGraceMs == 0 {
 		terms.CrashGrace = 0
 	}
-	lease, err := a.hold(*infoOf(*grant, got.body.Header), ownRefOf(grant), sentAt, terms)
+	lease, err := a.hold(*infoOf(grant, got.body.Header), ownRefOf(grant), sentAt, terms)
 	if err == nil {
 		lease.run = grant.Run
 	}
@@ -280,18 +280,18 @@ func (a *acquisition) accept(ctx context.Context, request *pb.AcquireRequest, go
 func (a *acquisition) confirm(
 	ctx context.Context, grant *pb.Lease, sentAt time.Duration,
 ) (confirmedAt time.Duration, hasEnded bool, err error) {
-	ttl := fromMillis(grant.TTLMs)
+	ttl := fromMillis(grant.TtlMs)
 	safeLeft := func() time.Duration { return safeTime(ttl) - (a.transport.now() - sentAt) }
 	for a.transport.now()-sentAt >= min(ttl/3, safeTime(ttl)) {
 		limits := callLimits{timeout: min(a.timeLeft(), safeLeft()), attempt: a.transport.attemptTimeout(ttl)}
 		if limits.timeout <= 0 {
 			return 0, false, a.timedOut("the grant arrived too late to be used, and was withdrawn")
 		}
-		got, err := call[pb.RenewResponse](ctx, a.transport, renewalOf(ownRefOf(grant)), limits)
+		got, err := call[*pb.RenewResponse](ctx, a.transport, renewalOf(ownRefOf(grant)), limits)
 		if err != nil {
 			return 0, false, err
 		}
-		if len(got.body.Results) != 1 || got.body.Results[0].Live == nil {
+		if len(got.body.Results) != 1 || got.body.Results[0].GetLive() == nil {
 			return 0, true, a.timedOut("the lease ended before it could be used")
 		}
 		// A response after the safe deadline does not extend it.
@@ -308,11 +308,11 @@ func (a *acquisition) timedOut(why string) *Error {
 
 // withdraw ends the request's lease or wait in the background, and prevents a later grant.
 func (a *acquisition) withdraw(request *pb.AcquireRequest) {
-	withdrawal := &pb.WithdrawRequest{Domain: request.Domain, RequestID: request.RequestID}
+	withdrawal := &pb.WithdrawRequest{Domain: request.Domain, RequestId: request.RequestId}
 	a.pending.Go(func() {
 		// If the withdrawal fails, the lease expires or the waiter leaves the queue by itself.
 		limits := callLimits{timeout: times.Withdraw, attempt: times.FirstAttempt}
-		_, _ = cleanUp[pb.WithdrawResponse](a.Client, "Withdraw", withdrawal, limits)
+		_, _ = cleanUp[*pb.WithdrawResponse](a.Client, "Withdraw", withdrawal, limits)
 	})
 }
 

@@ -19,13 +19,13 @@ var (
 func TestRetriesKeepTheRequestIDAndTheSeenRevision(t *testing.T) {
 	onBothPaths(t, func(t *testing.T, node *fakeNode) {
 		newer := func(*received) object {
-			return object{"queued": object{}, "header": pb.ResponseHeader{Incarnation: "first", Revision: 500, NodeID: "n1"}}
+			return object{"queued": object{}, "header": &pb.ResponseHeader{Incarnation: "first", Revision: 500, NodeId: "n1"}}
 		}
 		node.on("Acquire", drop, noLeader, newer, grant)
 		connect(t, Config{}, node).mustAcquire(t, "a", Options{Wait: Forever})
 		calls := node.received("Acquire")
 		for _, call := range calls {
-			equal(t, call.RequestID, calls[0].RequestID)
+			equal(t, call.RequestId, calls[0].RequestId)
 			equal(t, call.SeenRevision, 100)
 			equal(t, fromMillis(call.WaitMs), day)
 		}
@@ -40,9 +40,9 @@ func TestRequestTooOldIsWithdrawnAndReplaced(t *testing.T) {
 		connect(t, Config{}, node).mustAcquire(t, "a", Options{})
 		calls := node.received("Acquire")
 		first, last := calls[0], calls[len(calls)-1]
-		equal(t, last.RequestID != first.RequestID, true)
+		equal(t, last.RequestId != first.RequestId, true)
 		equal(t, last.SeenRevision, 900)
-		equal(t, node.await(t, "Withdraw").RequestID, first.RequestID)
+		equal(t, node.await(t, "Withdraw").RequestId, first.RequestId)
 	})
 }
 
@@ -51,7 +51,7 @@ func TestAnEndedRequestIsReplaced(t *testing.T) {
 	node.on("Acquire", respondWith(`{"ended": {"reason": "END_REASON_LEFT_QUEUE"}}`), grant)
 	connect(t, Config{}, node).mustAcquire(t, "a", Options{})
 	calls := node.received("Acquire")
-	equal(t, calls[len(calls)-1].RequestID != calls[0].RequestID, true)
+	equal(t, calls[len(calls)-1].RequestId != calls[0].RequestId, true)
 }
 
 func TestAnEndlessWaitAsksTheClusterToWaitForever(t *testing.T) {
@@ -77,7 +77,7 @@ func TestARejectionNamesTheHolder(t *testing.T) {
 }
 
 func TestARequestThatMayBeLiveIsWithdrawn(t *testing.T) {
-	otherDomain := func(call *received) object { return object{"requestId": call.RequestID, "granted": leaseOf("b", 101)} }
+	otherDomain := func(call *received) object { return object{"requestId": call.RequestId, "granted": leaseOf("b", 101)} }
 	cases := map[string]struct {
 		scripts []script
 		options Options
@@ -99,7 +99,7 @@ func TestARequestThatMayBeLiveIsWithdrawn(t *testing.T) {
 				if err == nil || !strings.Contains(err.Error(), each.message) {
 					t.Fatalf("got %v, want %s", err, each.message)
 				}
-				equal(t, node.await(t, "Withdraw").RequestID, node.await(t, "Acquire").RequestID)
+				equal(t, node.await(t, "Withdraw").RequestId, node.await(t, "Acquire").RequestId)
 			})
 		})
 	}
@@ -116,7 +116,7 @@ func TestCancellationAtTheGrantWithdrawsIt(t *testing.T) {
 		_, err := connect(t, Config{}, node).Acquire(ctx, "a", Options{})
 		is(t, err, context.Canceled)
 		is(t, err, shutdown)
-		equal(t, node.await(t, "Withdraw").RequestID, node.await(t, "Acquire").RequestID)
+		equal(t, node.await(t, "Withdraw").RequestId, node.await(t, "Acquire").RequestId)
 	})
 }
 
@@ -170,7 +170,7 @@ func TestAWaitContinuesAfterAGrantThatCameTooLate(t *testing.T) {
 	client := connect(t, Config{}, node)
 	node.on("Acquire", delayed(client, testTTL, grant))
 	equal(t, client.mustAcquire(t, "a", Options{Wait: Forever}).Remaining(), safeTime(testTTL))
-	equal(t, node.await(t, "Withdraw").RequestID, node.await(t, "Acquire").RequestID)
+	equal(t, node.await(t, "Withdraw").RequestId, node.await(t, "Acquire").RequestId)
 }
 
 func TestInvalidOptionsAreAllListed(t *testing.T) {

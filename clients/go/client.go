@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"sync"
 
+	"google.golang.org/protobuf/proto"
+
 	"fencepost.invalid/fencepost/internal/times"
 )
 
@@ -89,11 +91,7 @@ func (c *Client) Close() error {
 		c.disconnect(ErrClosed)
 		c.transport.liveness.awaitStop()
 		c.lifeline.stopLingering()
-		for _, each := range c.transport.endpoints.all {
-			each.pool.Load().CloseIdleConnections()
-			each.renewalPool.Load().CloseIdleConnections()
-			each.pipeline.retire()
-		}
+		c.transport.endpoints.close()
 	})
 	return nil
 }
@@ -130,6 +128,6 @@ func (c *Client) begin(parent context.Context) (ctx context.Context, finish func
 
 // cleanUp makes a Release or Withdraw call. It outlives the caller's context, because the next holder is blocked
 // until it succeeds.
-func cleanUp[R response](c *Client, method string, request any, limits callLimits) (reply[R], error) {
+func cleanUp[R response](c *Client, method string, request proto.Message, limits callLimits) (reply[R], error) {
 	return call[R](c.connected, c.transport, rpc{method: method, request: request, lane: changes}, limits)
 }

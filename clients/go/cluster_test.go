@@ -8,15 +8,9 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"log"
-	"net"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
-	"sync/atomic"
 	"testing"
 	"time"
 	"uuid"
@@ -26,11 +20,11 @@ import (
 
 // realNodes describes the nodes that test/suites/clients/go/client.process.test.ts starts.
 type realNodes struct {
-	// Plain, TLS and Mutual are the API addresses of three clusters. The second requires a bearer token,
+	// Plain, TLS and Mutual are the gRPC addresses of three clusters. The second requires a bearer token,
 	// and the third a client certificate.
 	Plain, TLS, Mutual string
-	// PlainGRPC and TLSGRPC are gRPC addresses.
-	PlainGRPC, TLSGRPC string
+	// PlainAPI and TLSAPI are addresses of the HTTP API.
+	PlainAPI, TLSAPI string
 	// The certificate's subject is CN=alice. The bearer token has the role holder for "billing/".
 	CAFile, CertFile, KeyFile, BearerTokenFile string
 }
@@ -54,7 +48,7 @@ func realClient(t *testing.T, endpoint string, config Config) *Client {
 }
 
 func forceRelease(t *testing.T, address string, lease *Lease) {
-	body := encode(object{"domain": lease.Domain, "token": fmt.Sprint(lease.Token), "note": "stuck"})
+	body, _ := json.Marshal(object{"domain": lease.Domain, "token": fmt.Sprint(lease.Token), "note": "stuck"})
 	got, err := http.Post("http://"+address+"/fencepost.v1.ClusterService/ForceRelease", "application/json", bytes.NewReader(body))
 	must(t, err)
 	defer got.Body.Close()
@@ -120,8 +114,8 @@ func TestClusterConfirmsALifelineOverTLS(t *testing.T) {
 	open, confirmed := context.WithCancel(context.Background())
 	defer confirmed()
 	until(t, "a message", func() bool {
-		request := pb.LifelineRequest{ID: uuid.NewV4().String(), Number: 1, Route: "r"}
-		client.transport.readLifeline(open, client.transport.endpoints.all[0], request, func(time.Duration) { confirmed() })
+		request := &pb.LifelineRequest{Id: uuid.NewV4().String(), Number: 1, Route: "r"}
+		client.transport.readLifeline(open, client.transport.endpoints.all[0], request, func(time.Duration) { confirmed() }, func() {})
 		return open.Err() != nil
 	})
 }
@@ -136,7 +130,7 @@ func TestClusterRenewsALeaseUntilItIsForceReleased(t *testing.T) {
 			least = min(least, left)
 			return left > least
 		})
-		forceRelease(t, nodes.Plain, lease)
+		forceRelease(t, nodes.PlainAPI, lease)
 		<-ctx.Done()
 		return context.Cause(ctx)
 	})
@@ -145,79 +139,36 @@ func TestClusterRenewsALeaseUntilItIsForceReleased(t *testing.T) {
 	equal(t, lost.Note, "stuck")
 }
 
-// proxyTo starts an HTTP/1.1 proxy. It returns its address, and the number of its open connections.
-func proxyTo(t *testing.T, address string, upgrades bool) (string, *atomic.Int64) {
-	proxy := &httputil.ReverseProxy{
-		Transport: &http.Transport{MaxIdleConnsPerHost: maxIdle},
-		ErrorLog:  log.New(io.Discard, "", 0),
-		Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(&url.URL{Scheme: "http", Host: address})
-			if !upgrades {
-				r.Out.Header.Del("Upgrade")
-			}
-		},
-	}
-	server := httptest.NewUnstartedServer(proxy)
-	var open atomic.Int64
-	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
-		switch state {
-		case http.StateNew:
-			open.Add(1)
-		case http.StateClosed:
-			open.Add(-1)
+func TestClusterQueuesManyWaiters(t *testing.T) {
+	nodes := cluster(t)
+	const domains, waiters = 10, 950
+	client, holder := realClient(t, nodes.Plain, Config{}), realClient(t, nodes.Plain, Config{})
+	domain := func(at int) string { return fmt.Sprint("many", at%domains) }
+	queued := func() (count int) {
+		time.Sleep(100 * time.Millisecond)
+		for at := range domains {
+			state, err := holder.Get(testContext(t), domain(at))
+			must(t, err)
+			count += state.QueueLength
 		}
+		return count
 	}
-	// The server stops tracking an upgraded connection, which ends when its handler returns.
-	proxy.ModifyResponse = func(got *http.Response) error {
-		if got.StatusCode == http.StatusSwitchingProtocols {
-			context.AfterFunc(got.Request.Context(), func() { open.Add(-1) })
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	for at := range domains {
+		_, err := holder.Acquire(ctx, domain(at), Options{TTL: time.Hour})
+		must(t, err)
+	}
+	wait := concurrently(t, waiters, func(at int) error {
+		if _, err := client.Acquire(ctx, domain(at), Options{Wait: Forever}); !errors.Is(err, context.Canceled) {
+			return fmt.Errorf("the wait ended with %v", err)
 		}
 		return nil
-	}
-	server.Start()
-	t.Cleanup(server.Close)
-	return server.URL, &open
-}
-
-func TestClusterQueuesManyWaitersThroughAProxy(t *testing.T) {
-	nodes := cluster(t)
-	const domains, longPolls = 10, 128
-	for name, upgrades := range map[string]bool{"upgraded": true, "not-upgraded": false} {
-		t.Run(name, func(t *testing.T) {
-			waiters, most := 950, maxUnary[probes]+int(laneCount)
-			if !upgrades {
-				waiters, most = 250, maxUnary[joins]+longPolls+20
-			}
-			address, open := proxyTo(t, nodes.Plain, upgrades)
-			client, holder := realClient(t, address, Config{MaxLongPolls: longPolls}), realClient(t, nodes.Plain, Config{})
-			domain := func(at int) string { return fmt.Sprint(name, at%domains) }
-			queued := func() (count int) {
-				time.Sleep(100 * time.Millisecond)
-				for at := range domains {
-					state, err := holder.Get(testContext(t), domain(at))
-					must(t, err)
-					count += state.QueueLength
-				}
-				return count
-			}
-			ctx, cancel := context.WithCancel(context.Background())
-			defer cancel()
-			for at := range domains {
-				_, err := holder.Acquire(ctx, domain(at), Options{TTL: time.Hour})
-				must(t, err)
-			}
-			wait := concurrently(t, waiters, func(at int) error {
-				if _, err := client.Acquire(ctx, domain(at), Options{Wait: Forever}); !errors.Is(err, context.Canceled) {
-					return fmt.Errorf("the wait ended with %v", err)
-				}
-				return nil
-			})
-			until(t, "all waiters on few connections", func() bool { return queued() == waiters && int(open.Load()) <= most })
-			cancel()
-			wait()
-			until(t, "the withdrawals", func() bool { return queued() == 0 })
-		})
-	}
+	})
+	until(t, "all waiters", func() bool { return queued() == waiters })
+	cancel()
+	wait()
+	until(t, "the withdrawals", func() bool { return queued() == 0 })
 }
 
 func TestClusterGrantsSlots(t *testing.T) {
@@ -278,7 +229,7 @@ func TestClusterChecksBearerTokensOverTLS(t *testing.T) {
 	fails(t, err, "PERMISSION_DENIED")
 	_, err = realClient(t, nodes.TLS, Config{CAFile: nodes.CAFile, BearerToken: testToken}).Get(ctx, "billing/run")
 	fails(t, err, "UNAUTHENTICATED")
-	// A stream reports its error in its last envelope.
+	// A stream reports its error in its trailers.
 	_, err = observeAll(ctx, client, "orders/", 0)
 	fails(t, err, "PERMISSION_DENIED")
 }
@@ -303,19 +254,20 @@ func TestClusterAcceptsAClientCertificateAndItsRotation(t *testing.T) {
 func TestClusterExplainsAWrongPort(t *testing.T) {
 	nodes := cluster(t)
 	secure := Config{CAFile: nodes.CAFile}
+	const remedy = "use the node's clientAddress (port 7101 by default)"
 	for name, each := range map[string]struct {
 		endpoint string
 		config   Config
 		message  string
 	}{
-		"plaintext to gRPC":          {nodes.PlainGRPC, Config{}, "gRPC port"},
-		"TLS to plaintext gRPC":      {nodes.PlainGRPC, secure, "gRPC port"},
-		"TLS to gRPC with TLS":       {nodes.TLSGRPC, secure, "gRPC port"},
-		"plaintext to gRPC with TLS": {nodes.TLSGRPC, Config{}, "needs TLS"},
-		"plaintext to TLS":           {nodes.TLS, Config{}, "needs TLS"},
-		"TLS to plaintext":           {"https://" + nodes.Plain, Config{}, "does not use TLS"},
-		"the system's CAs":           {"https://" + nodes.TLS, Config{}, "check CAFile"},
-		"no client certificate":      {nodes.Mutual, secure, "CertFile"},
+		"plaintext to the API":          {nodes.PlainAPI, Config{}, remedy},
+		"TLS to the plaintext API":      {nodes.PlainAPI, secure, remedy},
+		"TLS to the API with TLS":       {nodes.TLSAPI, secure, remedy},
+		"plaintext to the API with TLS": {nodes.TLSAPI, Config{}, "needs TLS"},
+		"plaintext to TLS":              {nodes.TLS, Config{}, "needs TLS"},
+		"TLS to plaintext":              {"https://" + nodes.Plain, Config{}, "does not use TLS"},
+		"the system's CAs":              {"https://" + nodes.TLS, Config{}, "check CAFile"},
+		"no client certificate":         {nodes.Mutual, secure, "CertFile"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := realClient(t, each.endpoint, each.config).Acquire(testContext(t), "wrong", Options{Wait: Forever})
@@ -324,10 +276,9 @@ func TestClusterExplainsAWrongPort(t *testing.T) {
 	}
 }
 
-func TestClusterSharesLeasesWithoutWebSockets(t *testing.T) {
+func TestClusterSharesLeases(t *testing.T) {
 	nodes, ctx := cluster(t), testContext(t)
-	address, _ := proxyTo(t, nodes.Plain, false)
-	client, options := realClient(t, address, Config{}), Options{TTL: time.Hour, Shared: true}
+	client, options := realClient(t, nodes.Plain, Config{}), Options{TTL: time.Hour, Shared: true}
 	reader, err := client.Acquire(ctx, "shared/a", options)
 	must(t, err)
 	must(t, client.WithLeases(ctx, []string{"shared/a", "shared/b"}, options, func(_ context.Context, leases []*Lease) error {

@@ -21,10 +21,10 @@ import (
 // Config configures a [Client]. The zero value connects to the cluster that the environment names, or else to that of
 // "fencepost dev".
 type Config struct {
-	// Endpoints lists the API addresses of 1 to 100 nodes. An endpoint is "host:port", a host with port 7401, or an
+	// Endpoints lists the gRPC addresses of 1 to 100 nodes. An endpoint is "host:port", a host with port 7101, or an
 	// http or https URL without a path. One https URL enables TLS for all endpoints, and defaults to port 443.
 	//
-	// If Endpoints is empty, the client reads FENCEPOST_API_ENDPOINTS, and fills the credentials from
+	// If Endpoints is empty, the client reads FENCEPOST_ENDPOINTS, and fills the credentials from
 	// FENCEPOST_CA_FILE, FENCEPOST_CERT_FILE, FENCEPOST_KEY_FILE, FENCEPOST_BEARER_TOKEN and
 	// FENCEPOST_BEARER_TOKEN_FILE. FENCEPOST_CLIENT_DIR names a client's folder from "fencepost deploy", whose files
 	// stand in for unset variables. With Endpoints, the client reads no variable, so the credentials of one cluster
@@ -35,10 +35,6 @@ type Config struct {
 	Holder string
 	// CallTimeout limits one call including its retries, from 100 ms to 1 h. The default is 30 s.
 	CallTimeout time.Duration
-	// MaxLongPolls limits the connections that queued acquires open to one node without WebSockets, from 1 to 100 000.
-	// The default is 500. More waiters than this take turns and can lose their order, and the client then logs one
-	// warning with package slog.
-	MaxLongPolls int
 
 	// CAFile is the path of the PEM certificates that sign the nodes' certificates. It enables TLS. The default is the
 	// system's CAs. The client reads this file and the next two for each new connection. While they are invalid, it
@@ -63,20 +59,18 @@ type Config struct {
 }
 
 const (
-	endpointsVariable = "FENCEPOST_API_ENDPOINTS"
-	defaultEndpoints  = "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
+	endpointsVariable = "FENCEPOST_ENDPOINTS"
+	defaultEndpoints  = "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103"
 	maxEndpoints      = 100
 	maxHolderBytes    = 255
-	mostLongPolls     = 100_000
 )
 
 // settings is a validated [Config].
 type settings struct {
-	addresses    []string
-	holder       string
-	callTimeout  time.Duration
-	maxLongPolls int
-	listener     Listener
+	addresses   []string
+	holder      string
+	callTimeout time.Duration
+	listener    Listener
 	// usesDefaults is true if neither the configuration nor the environment names the endpoints.
 	usesDefaults bool
 	// inBubble is true for a client that was created under testing/synctest.
@@ -87,8 +81,6 @@ type settings struct {
 	bearer *reloading[string]
 	// bearerCallback is nil without a callback.
 	bearerCallback *tokenCallback
-	// noTCPKeepAlive is true for a lifeline, which the kernel must not close during a partition.
-	noTCPKeepAlive bool
 }
 
 func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
@@ -106,7 +98,6 @@ func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
 		addresses:    addresses,
 		holder:       cmp.Or(c.Holder, defaultHolder()),
 		callTimeout:  cmp.Or(c.CallTimeout, times.CallTimeout),
-		maxLongPolls: cmp.Or(c.MaxLongPolls, maxUnary[polls]),
 		usesDefaults: usesDefaults,
 		listener:     c.Listener,
 	}
@@ -114,9 +105,6 @@ func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
 		problems = append(problems, fmt.Sprintf("Holder must be at most %d bytes of UTF-8", maxHolderBytes))
 	}
 	problems = append(problems, rangeProblems("CallTimeout", c.CallTimeout, times.MinCallTimeout, times.MaxCall)...)
-	if c.MaxLongPolls < 0 || c.MaxLongPolls > mostLongPolls {
-		problems = append(problems, fmt.Sprintf("MaxLongPolls is %d, but must be from 1 to %d", c.MaxLongPolls, mostLongPolls))
-	}
 	var err error
 	if secure || c.hasTLS() {
 		if resolved.tls, err = newReloading(0, c.loadTLS); err != nil {
@@ -156,10 +144,10 @@ func (c *Config) fillFromEnvironment(lookup func(string) (string, bool)) (proble
 	if listed := read(endpointsVariable); listed != "" {
 		c.Endpoints = []string{listed}
 	}
-	// The default or the folder could be another cluster than the one that this machine's other programs use.
-	if read(endpointsVariable) == "" && read("FENCEPOST_ENDPOINTS") != "" {
-		problems = append(problems, "FENCEPOST_ENDPOINTS names gRPC ports, which this client cannot use: set "+
-			endpointsVariable+" to the nodes' apiAddress (port 7401 by default)")
+	// The default or the folder could be another cluster than the one that this variable names.
+	if read(endpointsVariable) == "" && read("FENCEPOST_API_ENDPOINTS") != "" {
+		problems = append(problems, "FENCEPOST_API_ENDPOINTS names ports of the HTTP API, but the client needs gRPC: set "+
+			endpointsVariable+" to the nodes' clientAddress (port 7101 by default)")
 	}
 	// An empty path is an error, because ignoring it could turn TLS off.
 	path := func(name string) string {
@@ -200,7 +188,7 @@ func parseEndpoints(items []string) (addresses []string, secure bool, problems [
 		address, https, ok := parseEndpoint(item)
 		secure = secure || https
 		if !ok {
-			problems = append(problems, fmt.Sprintf("the endpoint %q must be a node's apiAddress: host:port, a host, or an "+
+			problems = append(problems, fmt.Sprintf("the endpoint %q must be a node's clientAddress: host:port, a host, or an "+
 				"http or https URL without a path (IPv6 in brackets, port 1 to 65535)", userInfo.ReplaceAllString(item, "…@")))
 		} else if !slices.Contains(addresses, address) {
 			addresses = append(addresses, address)
@@ -225,7 +213,7 @@ func parseEndpoint(item string) (address string, https, ok bool) {
 	if port == "" && https {
 		port = "443"
 	}
-	number, err := strconv.ParseUint(cmp.Or(port, "7401"), 10, 16)
+	number, err := strconv.ParseUint(cmp.Or(port, "7101"), 10, 16)
 	return fmt.Sprintf("%s:%d", cmp.Or(host, "127.0.0.1"), number), https, err == nil && number > 0
 }
 

@@ -13,12 +13,12 @@ var testToken = "fpbt_" + strings.Repeat("a", 43)
 
 func TestEndpointSpellings(t *testing.T) {
 	for text, want := range map[string]string{
-		"n1":                      "n1:7401",
-		" n1:80, n2 ,,n1:080":     "n1:80 n2:7401",
-		":7402":                   "127.0.0.1:7402",
-		"[::1]":                   "[::1]:7401",
-		"http://n1/":              "n1:7401",
-		"HTTPS://n1,n2":           "n1:443 n2:7401 with TLS",
+		"n1":                      "n1:7101",
+		" n1:80, n2 ,,n1:080":     "n1:80 n2:7101",
+		":7102":                   "127.0.0.1:7102",
+		"[::1]":                   "[::1]:7101",
+		"http://n1/":              "n1:7101",
+		"HTTPS://n1,n2":           "n1:443 n2:7101 with TLS",
 		"https://[2001:db8::1]:8": "[2001:db8::1]:8 with TLS",
 	} {
 		resolved, err := Config{Endpoints: []string{text}}.resolve(environment())
@@ -29,18 +29,18 @@ func TestEndpointSpellings(t *testing.T) {
 		}
 		equal(t, got, want)
 	}
-	for _, text := range []string{"7401", "n1:0", "n1:65536", "::1", "http://n1/path", "grpc://n1", "a b"} {
+	for _, text := range []string{"7101", "n1:0", "n1:65536", "::1", "http://n1/path", "grpc://n1", "a b"} {
 		_, err := Config{Endpoints: []string{text}}.resolve(environment())
-		fails(t, err, CodeInvalidOptions, text, "apiAddress")
+		fails(t, err, CodeInvalidOptions, text, "clientAddress")
 	}
 }
 
 func TestTheEnvironmentCountsOnlyWithoutEndpoints(t *testing.T) {
-	resolved, err := Config{}.resolve(environment("FENCEPOST_API_ENDPOINTS", " "))
+	resolved, err := Config{}.resolve(environment("FENCEPOST_ENDPOINTS", " "))
 	must(t, err)
-	equal(t, strings.Join(resolved.addresses, ","), "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403")
+	equal(t, strings.Join(resolved.addresses, ","), "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103")
 
-	variables := environment("FENCEPOST_API_ENDPOINTS", "https://n1", "FENCEPOST_ENDPOINTS", "n1:7101",
+	variables := environment("FENCEPOST_ENDPOINTS", "https://n1", "FENCEPOST_API_ENDPOINTS", "n1:7401",
 		"FENCEPOST_BEARER_TOKEN", testToken+"\n")
 	resolved, err = Config{}.resolve(variables)
 	must(t, err)
@@ -59,23 +59,21 @@ func TestInvalidConfigurations(t *testing.T) {
 		config    Config
 		variables []string
 	}{
-		"set FENCEPOST_API_ENDPOINTS": {variables: []string{"FENCEPOST_ENDPOINTS", "n1"}},
+		"set FENCEPOST_ENDPOINTS":     {variables: []string{"FENCEPOST_API_ENDPOINTS", "n1"}},
 		"FENCEPOST_CA_FILE is empty":  {variables: []string{"FENCEPOST_CA_FILE", ""}},
 		"0 endpoints":                 {config: Config{Endpoints: []string{","}}},
 		`"http://…@n1"`:               {config: Config{Endpoints: []string{"http://user:" + testToken + "@n1"}}},
 		"Holder must be at most 255":  {config: Config{Holder: strings.Repeat("x", 256)}},
 		"CallTimeout is 30ns":         {config: Config{CallTimeout: 30 * time.Nanosecond}},
-		"MaxLongPolls is -1":          {config: Config{MaxLongPolls: -1}},
-		"must be from 1 to 100000":    {config: Config{MaxLongPolls: 100_001}},
 		"CAFile cannot be read":       {config: Config{CAFile: "missing.pem"}},
 		"contains no certificate":     {config: Config{CAFile: "go.mod"}},
 		"give both or neither":        {config: Config{CertFile: "go.mod"}},
 		"not a valid pair":            {config: Config{CertFile: "go.mod", KeyFile: "go.mod"}},
-		"enable TLS to reach n1:7401": {config: Config{Endpoints: []string{"localhost,n1"}, BearerToken: testToken}},
+		"enable TLS to reach n1:7101": {config: Config{Endpoints: []string{"localhost,n1"}, BearerToken: testToken}},
 		"BearerToken must hold only":  {config: Config{Endpoints: local, BearerToken: testToken + "x"}},
 		"the path of a file, not its": {config: Config{Endpoints: local, BearerTokenFile: testToken}},
 		"give only one of":            {config: Config{Endpoints: local, BearerToken: testToken, BearerTokenCallback: callback}},
-		"enable TLS to reach n2:7401": {config: Config{Endpoints: []string{"n2"}, BearerTokenCallback: callback}},
+		"enable TLS to reach n2:7101": {config: Config{Endpoints: []string{"n2"}, BearerTokenCallback: callback}},
 		"not both":                    {config: Config{Endpoints: local, BearerToken: testToken, BearerTokenFile: "go.mod"}},
 	} {
 		_, err := each.config.resolve(environment(each.variables...))
@@ -85,7 +83,7 @@ func TestInvalidConfigurations(t *testing.T) {
 }
 
 func TestAPlaintextBearerNeedsALoopbackAddressAfterResolution(t *testing.T) {
-	must(t, requireLoopback("tcp", "127.0.0.2:7401", nil))
-	must(t, requireLoopback("tcp", "[::1]:7401", nil))
-	is(t, requireLoopback("tcp", "192.0.2.1:7401", nil), errPlaintextBearer)
+	must(t, requireLoopback("tcp", "127.0.0.2:7101", nil))
+	must(t, requireLoopback("tcp", "[::1]:7101", nil))
+	is(t, requireLoopback("tcp", "192.0.2.1:7101", nil), errPlaintextBearer)
 }

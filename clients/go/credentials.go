@@ -40,6 +40,13 @@ func (r *reloading[T]) current() T {
 	return r.value
 }
 
+// latest returns the last valid value, and reads no file.
+func (r *reloading[T]) latest() T {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.value
+}
+
 // expire makes the next call of current read the files.
 func (r *reloading[T]) expire() {
 	r.mu.Lock()
@@ -52,7 +59,8 @@ func (c Config) loadTLS() (*tls.Config, error) {
 	if c.TLS != nil {
 		config = c.TLS.Clone()
 	}
-	config.NextProtos = []string{"http/1.1"}
+	// gRPC adds HTTP/2, which must be the only choice.
+	config.NextProtos = nil
 	if c.CAFile != "" {
 		pem, err := readFile("CAFile", c.CAFile)
 		if err != nil {
@@ -107,6 +115,25 @@ var (
 
 	errPlaintextBearer = errors.New("a bearer token is sent only over TLS or loopback")
 )
+
+// bearerToken returns "" if the client has none.
+func (s *settings) bearerToken() string {
+	if s.bearerCallback != nil {
+		return s.bearerCallback.latest()
+	}
+	if s.bearer == nil {
+		return ""
+	}
+	return s.bearer.current()
+}
+
+// wasRotated reports whether the client has another token now.
+func (s *settings) wasRotated(sent string) bool {
+	if s.bearer != nil {
+		s.bearer.expire()
+	}
+	return s.bearerToken() != sent
+}
 
 // loadBearer returns the bearer token. No error quotes it.
 func (c Config) loadBearer() (string, error) {

@@ -1,26 +1,23 @@
 package fencepost
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
-	"fencepost.invalid/fencepost/internal/times"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
 )
 
-const (
-	dialTimeout = 10 * time.Second
-	// maxIdle lets the calls that take turns within [maxUnary] reuse their connections.
-	maxIdle = 256
-)
+// This file sets up the connection of a link, and explains why that has failed.
+
+const dialTimeout = 10 * time.Second
 
 // A mismatch means that the endpoint speaks another protocol than the client.
 type mismatch string
@@ -28,73 +25,59 @@ type mismatch string
 func (m mismatch) Error() string { return string(m) }
 
 const (
-	errGRPCPort      mismatch = "this is a gRPC port: use the node's apiAddress (port 7401 by default)"
+	errAPIPort mismatch = "this port speaks HTTP/1.1, as a node's apiAddress does, but the client needs gRPC: " +
+		"use the node's clientAddress (port 7101 by default), or a proxy that forwards HTTP/2 to it"
 	errTLSPort       mismatch = "this port needs TLS: use an https:// endpoint, or set CAFile or FENCEPOST_CA_FILE"
 	errPlaintextPort mismatch = "this port does not use TLS: remove https:// and the TLS settings, or enable TLS on the node"
 )
 
-type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+// dialer opens the connections of one link, and records their errors there.
+type dialer struct {
+	*settings
+	link *link
+	// noTCPKeepAlive is true for a lifeline, which the kernel must not close during a partition.
+	noTCPKeepAlive bool
+}
 
-// newPool returns an empty pool of HTTP/1.1 connections. It ignores HTTP_PROXY and its relatives, as the other clients
-// do. They are usually meant for traffic to the internet, and would put one more point of failure before every node.
-func newPool(s settings, dial dialFunc) *http.Transport {
-	return &http.Transport{
-		DialContext:         dial,
-		DialTLSContext:      dial,
-		IdleConnTimeout:     times.HTTPIdle,
-		MaxIdleConnsPerHost: maxIdle,
-		DisableCompression:  true,
-		// The reader of an idle connection would keep the bubble's time from advancing.
-		DisableKeepAlives: s.inBubble,
+// record returns its argument.
+func (d *dialer) record(err error) error {
+	if err == nil {
+		d.link.setupErr.Store(nil)
+	} else {
+		d.link.setupErr.Store(&err)
 	}
+	return err
 }
 
 // dialInTurn skips one IP address of the name for each turn. Package net would always start at the first address, and
 // stay there if that address accepts connections but never responds.
-func (s settings) dialInTurn(ctx context.Context, address string, turn uint32) (conn net.Conn, err error) {
-	host, port, _ := net.SplitHostPort(address)
-	if turn == 0 || host == "" {
-		return s.dial(ctx, host, address)
+func (d *dialer) dialInTurn(ctx context.Context, address string) (conn net.Conn, err error) {
+	if d.link.turn == 0 {
+		conn, err = d.dial(ctx, address)
+		return conn, d.record(err)
 	}
+	host, port, _ := net.SplitHostPort(address)
 	ips, err := net.DefaultResolver.LookupHost(ctx, host)
 	// A name server may change the order with each response.
 	slices.Sort(ips)
 	for offset := range ips {
-		ip := ips[(turn+uint32(offset))%uint32(len(ips))]
-		if conn, err = s.dial(ctx, host, net.JoinHostPort(ip, port)); !isDialError(err) {
+		ip := ips[(d.link.turn+uint32(offset))%uint32(len(ips))]
+		if conn, err = d.dial(ctx, net.JoinHostPort(ip, port)); err == nil {
 			break
 		}
 	}
-	return conn, err
+	return conn, d.record(err)
 }
 
-// isDialError is false for a failed TLS handshake, whose error the next address would hide.
-func isDialError(err error) bool {
-	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == "dial"
-}
-
-func (s settings) dial(ctx context.Context, host, address string) (net.Conn, error) {
-	dialer := &net.Dialer{Timeout: dialTimeout}
-	if s.noTCPKeepAlive {
-		dialer.KeepAlive = -1
+func (d *dialer) dial(ctx context.Context, address string) (net.Conn, error) {
+	tcp := &net.Dialer{Timeout: dialTimeout}
+	if d.noTCPKeepAlive {
+		tcp.KeepAlive = -1
 	}
-	var conn net.Conn
-	var err error
-	if s.tls != nil {
-		config := s.tls.current().Clone()
-		config.ServerName = cmp.Or(config.ServerName, host)
-		conn, err = (&tls.Dialer{NetDialer: dialer, Config: config}).DialContext(ctx, "tcp", address)
-	} else {
-		if s.bearer != nil || s.bearerCallback != nil {
-			dialer.Control = requireLoopback
-		}
-		conn, err = dialer.DialContext(ctx, "tcp", address)
+	if d.tls == nil && (d.bearer != nil || d.bearerCallback != nil) {
+		tcp.Control = requireLoopback
 	}
-	if err != nil {
-		return nil, explainHandshake(err)
-	}
-	return &sniffingConn{Conn: conn}, nil
+	return tcp.DialContext(ctx, "tcp", address)
 }
 
 // requireLoopback checks the resolved address, because a name such as localhost can resolve to any address.
@@ -105,15 +88,56 @@ func requireLoopback(_, address string, _ syscall.RawConn) error {
 	return nil
 }
 
+func (d *dialer) credentials() credentials.TransportCredentials {
+	if d.tls == nil {
+		return handshaker{insecure.NewCredentials(), d}
+	}
+	return handshaker{credentials.NewTLS(d.tls.latest()), d}
+}
+
+// handshaker reads the TLS files for each connection, because gRPC reconnects by itself after a GOAWAY.
+type handshaker struct {
+	credentials.TransportCredentials
+	dialer *dialer
+}
+
+func (h handshaker) Clone() credentials.TransportCredentials { return h }
+
+func (h handshaker) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	security, lacksHTTP2 := h.TransportCredentials, false
+	if h.dialer.tls != nil {
+		config := h.dialer.tls.current().Clone()
+		verify := config.VerifyConnection
+		config.VerifyConnection = func(state tls.ConnectionState) error {
+			if verify != nil {
+				if err := verify(state); err != nil {
+					return err
+				}
+			}
+			lacksHTTP2 = state.NegotiatedProtocol == ""
+			return nil
+		}
+		security = credentials.NewTLS(config)
+	}
+	conn, info, err := security.ClientHandshake(ctx, authority, raw)
+	switch {
+	case err == nil:
+		return &sniffingConn{Conn: conn, dialer: h.dialer}, info, nil
+	case lacksHTTP2:
+		err = errAPIPort
+	}
+	return nil, nil, h.dialer.record(explainHandshake(err))
+}
+
 func explainHandshake(err error) error {
 	record, isNotTLS := errors.AsType[tls.RecordHeaderError](err)
 	switch {
-	case isNotTLS && record.RecordHeader[0] == firstByteOfHTTP2:
-		return errGRPCPort
+	case isNotTLS && record.RecordHeader[0] == firstByteOfHTTP1:
+		return errAPIPort
 	case isNotTLS:
 		return errPlaintextPort
 	case isTLSAlert(err) && strings.Contains(err.Error(), "no application protocol"):
-		return errGRPCPort
+		return errAPIPort
 	}
 	return err
 }
@@ -130,17 +154,18 @@ func isTLSAlert(err error) bool {
 }
 
 const (
-	// firstByteOfHTTP2 is the high byte of the length of the SETTINGS frame with which an HTTP/2 server starts.
-	firstByteOfHTTP2 = 0x00
+	// firstByteOfHTTP1 starts the status line with which an HTTP/1.1 server rejects another protocol.
+	firstByteOfHTTP1 = 'H'
 	firstByteOfAlert = 0x15
 )
 
 // errClosedAtOnce means that a new connection ended before its first byte.
 var errClosedAtOnce = errors.New("the connection was closed without a response")
 
-// sniffingConn recognises other protocols by their first byte. Package net/http would report only a malformed response.
+// sniffingConn recognises other protocols by their first byte. gRPC would report only a malformed frame.
 type sniffingConn struct {
 	net.Conn
+	dialer  *dialer
 	started bool
 }
 
@@ -148,14 +173,14 @@ func (c *sniffingConn) Read(buffer []byte) (int, error) {
 	n, err := c.Conn.Read(buffer)
 	switch {
 	case c.started:
-	case n > 0 && buffer[0] == firstByteOfHTTP2:
-		return 0, errGRPCPort
+	case n > 0 && buffer[0] == firstByteOfHTTP1:
+		return 0, c.dialer.record(errAPIPort)
 	case n > 0 && buffer[0] == firstByteOfAlert:
-		return 0, errTLSPort
+		return 0, c.dialer.record(errTLSPort)
 	case n > 0:
 		c.started = true
 	case err != nil:
-		return 0, fmt.Errorf("%w: %w", errClosedAtOnce, err)
+		return 0, c.dialer.record(fmt.Errorf("%w: %w", errClosedAtOnce, err))
 	}
 	return n, err
 }

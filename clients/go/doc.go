@@ -1,5 +1,5 @@
 // Package fencepost is the Go client of Fencepost, a replicated lease service with fencing tokens. The package calls
-// the nodes' HTTP API, and needs only the standard library.
+// the nodes' gRPC port.
 //
 // A lease is a lock with a time limit on a name, which is called its domain. Each grant has a token that is higher
 // than those of earlier holders. A store that remembers the highest token, its fence, can therefore reject a holder

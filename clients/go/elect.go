@@ -111,29 +111,26 @@ func (o *observer) report(lease *LeaseInfo) {
 
 // follow reads the domain and watches it from that revision on. It returns nil if a new start may succeed.
 func (o *observer) follow(ctx context.Context, c *Client) error {
-	state, err := read[pb.GetResponse](ctx, c, "Get", pb.GetRequest{Domain: o.domain})
+	state, err := read[*pb.GetResponse](ctx, c, "Get", &pb.GetRequest{Domain: o.domain})
 	if err != nil {
 		return err
 	}
-	current := state.Domain.Lease
+	current := state.GetDomain().GetLease()
 	if o.report(infoOf(current, state.Header)); o.stopped {
 		return nil
 	}
-	request := pb.WatchRequest{Prefix: o.domain, StartRevision: state.Header.Revision + 1}
+	request := &pb.WatchRequest{Prefix: o.domain, StartRevision: state.Header.Revision + 1}
 	failure := c.transport.watch(ctx, c.transport.endpoints.choose(reads), request, func(message *pb.WatchResponse) bool {
-		if message.Compacted != nil || message.Header.Incarnation != state.Header.Incarnation {
+		if message.GetCompacted() != nil || message.Header.Incarnation != state.Header.Incarnation {
 			return false
 		}
-		if message.Events == nil {
-			return true
-		}
-		events := message.Events.Events
+		events := message.GetEvents().GetEvents()
 		for at, event := range events {
 			// The prefix also matches longer names.
-			if event.Granted != nil && event.Granted.Domain == o.domain {
-				current = *event.Granted
-			} else if event.Ended != nil && event.Ended.Lease == refOf(current) {
-				current = pb.Lease{}
+			if grant := event.GetGranted(); grant.GetDomain() == o.domain {
+				current = grant
+			} else if ended := event.GetEnded().GetLease(); ended.GetDomain() == o.domain && ended.GetToken() == current.GetToken() {
+				current = nil
 			}
 			// A handoff ends one lease and grants the next in one revision, so the domain is never free.
 			if at == len(events)-1 || events[at+1].Revision != event.Revision {

@@ -5,45 +5,30 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net"
-	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
-// http1 are the traits of this transport. Each lane and each unary call has its own connection, which closes when idle.
-var http1 = traits{multiplexes: false, redials: false}
+// grpcGo are the traits of this transport. A link that has failed is replaced, so gRPC's own backoff delays no call.
+var grpcGo = traits{multiplexes: true, redials: false}
 
 type endpoint struct {
 	address string
 	// at is the endpoint's number in the policy.
-	at   int
-	dial dialFunc
-	// Renewals have their own connections, because a busy node is slow to accept a new one.
-	pool, renewalPool atomic.Pointer[http.Transport]
-	pipeline          pipeline
-	unary             [laneCount]*limiter
-	// turn counts the failures to reach a node that serves. Each makes new connections start at its next IP address.
-	turn atomic.Uint32
-	// generation counts the replacements of its connections.
-	generation atomic.Uint32
-	// identifying is the probe in flight that learns the endpoint's cluster.
-	identifying atomic.Pointer[identification]
+	at int
+	// turns has a limiter for each lane of [maxUnary].
+	turns [laneCount]*limiter
 
 	// The mutex of [endpoints] guards the other fields.
 	cluster string
+	// link takes the next attempt, unless it is nil.
+	link *link
+	// turn is that of the next link. After a failure, it starts at the name's next IP address.
+	turn uint32
 	// waiting has the request of each call and watch.
 	waiting map[*context.CancelCauseFunc]any
-}
-
-func (e *endpoint) poolOf(l lane) *atomic.Pointer[http.Transport] {
-	if l == renewals {
-		return &e.renewalPool
-	}
-	return &e.pool
 }
 
 // endpoints has the connection policy, and keeps the client with one cluster.
@@ -59,23 +44,16 @@ type endpoints struct {
 	cluster     string
 	incarnation string
 	revision    int64
+	isClosed    bool
 }
 
 func newEndpoints(t *transport) *endpoints {
-	policy := newConnectionPolicy(len(t.addresses), http1, rand.Float64)
+	policy := newConnectionPolicy(len(t.addresses), grpcGo, rand.Float64)
 	set := &endpoints{liveness: &t.liveness, started: time.Now(), policy: policy}
-	limits := maxUnary
-	limits[polls] = t.maxLongPolls
 	for at, address := range t.addresses {
 		each := &endpoint{address: address, at: at, waiting: map[*context.CancelCauseFunc]any{}}
-		each.pipeline.transport, each.pipeline.endpoint = t, each
-		each.dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return t.dialInTurn(ctx, address, each.turn.Load())
-		}
-		each.pool.Store(newPool(t.settings, each.dial))
-		each.renewalPool.Store(newPool(t.settings, each.dial))
-		for l, limit := range limits {
-			each.unary[l] = newLimiter(limit)
+		for l, limit := range maxUnary {
+			each.turns[l] = newLimiter(limit)
 		}
 		set.all = append(set.all, each)
 	}
@@ -103,10 +81,6 @@ func (s *endpoints) choose(l lane) *endpoint {
 	return s.all[ask(s, func(p *connectionPolicy, now time.Duration) int { return p.choose(now, l == renewals) })]
 }
 
-func (s *endpoints) isCrowded() bool {
-	return ask(s, func(p *connectionPolicy, _ time.Duration) bool { return p.isCrowded() })
-}
-
 func (s *endpoints) spread() time.Duration {
 	return ask(s, func(p *connectionPolicy, _ time.Duration) time.Duration { return p.spread() })
 }
@@ -120,7 +94,7 @@ func (s *endpoints) seenRevision() int64 {
 
 // learn records the header of a response. A header with another incarnation and a lower revision comes from a
 // superseded cluster, whose tokens are stale. The result is then an error, and the response must be ignored.
-func (s *endpoints) learn(from *endpoint, h pb.ResponseHeader) *Error {
+func (s *endpoints) learn(from *endpoint, h *pb.ResponseHeader) *Error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	from.cluster, s.cluster = h.Cluster, cmp.Or(s.cluster, h.Cluster)
@@ -132,11 +106,11 @@ func (s *endpoints) learn(from *endpoint, h pb.ResponseHeader) *Error {
 			s.policy.failed(s.now(), from.at, wrongCluster)
 			return &Error{Code: CodeOldCluster, OutcomeUnknown: true, Message: fmt.Sprintf(
 				"%s (node %s) belongs to incarnation %s, which is older than incarnation %s: "+
-					"stop that node, or remove it from the endpoints", from.address, h.NodeID, h.Incarnation, s.incarnation)}
+					"stop that node, or remove it from the endpoints", from.address, h.NodeId, h.Incarnation, s.incarnation)}
 		}
 		s.incarnation, s.revision = h.Incarnation, max(s.revision, h.Revision)
 	}
-	if s.policy.heard(from.at, h.NodeID, h.LeaderID, fromMillis(h.PaceMs)) {
+	if s.policy.heard(from.at, h.NodeId, h.LeaderId, fromMillis(h.PaceMs)) {
 		s.liveness.start()
 	}
 	return nil

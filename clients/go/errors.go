@@ -25,7 +25,7 @@ const (
 	CodeInvalidOptions = "INVALID_OPTIONS"
 	// CodeUnreachable means that no node responded in time.
 	CodeUnreachable = "UNREACHABLE"
-	// CodeUnexpectedAnswer means that the endpoint is not the API port of a node, that the TLS settings do not fit
+	// CodeUnexpectedAnswer means that the endpoint is not the gRPC port of a node, that the TLS settings do not fit
 	// it, that it belongs to another cluster, or that this client does not understand its response.
 	CodeUnexpectedAnswer = "UNEXPECTED_ANSWER"
 	// CodeOldCluster means that the nodes belong to an older incarnation than this client has seen.
@@ -57,8 +57,8 @@ type Error struct {
 	retryDelay time.Duration
 	// revision is the seen revision for a new request id, after REQUEST_TOO_OLD.
 	revision int64
-	// status is the HTTP status of a rejected request, or 0.
-	status int
+	// isUnknownMethod is true if a proxy does not forward the method.
+	isUnknownMethod bool
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("fencepost: %s (%s)", e.Message, e.Code) }

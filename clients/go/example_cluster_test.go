@@ -12,7 +12,7 @@ func TestExamplesRunOnARealNode(t *testing.T) {
 	if json.Unmarshal([]byte(os.Getenv("FENCEPOST_TEST_NODES")), &nodes) != nil {
 		t.Skip("needs real nodes: npm test -- test/suites/clients/go")
 	}
-	t.Setenv("FENCEPOST_API_ENDPOINTS", nodes.Plain)
+	t.Setenv("FENCEPOST_ENDPOINTS", nodes.Plain)
 	Example()
 	ExampleClient_Acquire()
 	ExampleClient_Elect()

@@ -4,13 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
-	"net/http"
-	"net/http/httptest"
-	"path"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -23,75 +18,6 @@ const patience = time.Minute
 
 // testTTL passes only on the manual clock, so a slow machine cannot lose a lease.
 const testTTL = time.Minute
-
-type object = map[string]any
-
-// received is a call that reached a [fakeNode].
-type received struct {
-	pb.AcquireRequest
-	Leases        []pb.LeaseRef `json:"leases"`
-	Lease         pb.LeaseRef   `json:"lease"`
-	Outcome       string        `json:"outcome"`
-	StartRevision int64         `json:"-"`
-	lifeline      pb.LifelineRequest
-
-	method  string
-	request *http.Request
-	writer  http.ResponseWriter
-}
-
-// A script responds to a call. It returns the fields of the response, or nil if it has used the writer itself.
-type script func(call *received) object
-
-// fakeNode grants, renews and releases everything, unless a script replaces a method.
-type fakeNode struct {
-	*httptest.Server
-	// streams counts the open streams.
-	streams atomic.Int64
-
-	mu      sync.Mutex
-	scripts map[string]script
-	calls   []*received
-}
-
-func newFakeNode(t *testing.T) *fakeNode {
-	node := &fakeNode{scripts: map[string]script{"Acquire": grant, "Renew": renewAll}}
-	node.on("Pipeline", node.pipeline)
-	node.Server = httptest.NewServer(node)
-	t.Cleanup(node.Close)
-	return node
-}
-
-func (n *fakeNode) ServeHTTP(writer http.ResponseWriter, request *http.Request) {
-	call := &received{method: path.Base(request.URL.Path), request: request, writer: writer}
-	data, _ := io.ReadAll(request.Body)
-	var watch pb.WatchRequest
-	if call.method == "Watch" && len(data) > 5 && json.Unmarshal(data[5:], &watch) == nil {
-		call.StartRevision = watch.StartRevision
-	} else if call.method == "Lifeline" && len(data) > 5 {
-		_ = json.Unmarshal(data[5:], &call.lifeline)
-	} else if call.method != "Pipeline" && json.Unmarshal(data, call) != nil {
-		return
-	}
-	n.mu.Lock()
-	n.calls = append(n.calls, call)
-	respond := n.scripts[call.method]
-	n.mu.Unlock()
-	body := object{}
-	if respond != nil {
-		body = respond(call)
-	}
-	if body != nil {
-		writer.Write(encode(withDefaultHeader(body)))
-	}
-}
-
-func withDefaultHeader(body object) object {
-	if body["header"] == nil {
-		body["header"] = pb.ResponseHeader{Cluster: "test", Incarnation: "first", Revision: 100, NodeID: "n1", LeaderID: "n1"}
-	}
-	return body
-}
 
 // on makes the scripts respond to successive calls of the method. The last one responds to all further calls.
 func (n *fakeNode) on(method string, scripts ...script) {
@@ -115,13 +41,13 @@ func (n *fakeNode) await(t *testing.T, method string) *received {
 }
 
 func leaseOf(domain string, token int64) *pb.Lease {
-	return &pb.Lease{Domain: domain, Token: token, TTLMs: toMillis(testTTL)}
+	return &pb.Lease{Domain: domain, Token: token, TtlMs: toMillis(testTTL)}
 }
 
 func grant(call *received) object {
 	lease := leaseOf(call.Domain, 101)
 	lease.CrashGraceMs = call.CrashGraceMs
-	return object{"requestId": call.RequestID, "granted": lease}
+	return object{"requestId": call.RequestId, "granted": lease}
 }
 
 func renewAll(call *received) object {
@@ -138,29 +64,6 @@ func respondWith(text string) script {
 			panic(err)
 		}
 		return body
-	}
-}
-
-// hang never responds.
-func hang(call *received) object {
-	<-call.request.Context().Done()
-	return nil
-}
-
-// drop closes the connection, as if the response had been lost.
-func drop(*received) object { panic(http.ErrAbortHandler) }
-
-// failWith responds with an error. The other headers follow as names and values.
-func failWith(reason, outcome string, more ...string) script {
-	return func(call *received) object {
-		call.writer.Header().Set("fencepost-reason", reason)
-		call.writer.Header().Set("fencepost-outcome", outcome)
-		for pair := range slices.Chunk(more, 2) {
-			call.writer.Header().Set(pair[0], pair[1])
-		}
-		call.writer.WriteHeader(http.StatusServiceUnavailable)
-		call.writer.Write(encode(wireError{"unavailable", "the node's message"}))
-		return nil
 	}
 }
 
@@ -183,7 +86,7 @@ func connect(t *testing.T, config Config, nodes ...*fakeNode) *testClient {
 func connectWithTimeouts(t *testing.T, config Config, nodes ...*fakeNode) *testClient {
 	t.Helper()
 	for _, node := range nodes {
-		config.Endpoints = append(config.Endpoints, node.URL)
+		config.Endpoints = append(config.Endpoints, node.address)
 	}
 	resolved, err := config.resolve(environment())
 	must(t, err)

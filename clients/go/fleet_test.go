@@ -5,14 +5,15 @@ import (
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // withHeader adds the header of a node whose leader is n9.
 func withHeader(inner script, cluster string, paceMs uint32) script {
 	return func(call *received) object {
 		body := inner(call)
-		body["header"] = pb.ResponseHeader{
-			Cluster: cluster, Incarnation: "first", Revision: 100, NodeID: "n1", LeaderID: "n9", PaceMs: paceMs,
+		body["header"] = &pb.ResponseHeader{
+			Cluster: cluster, Incarnation: "first", Revision: 100, NodeId: "n1", LeaderId: "n9", PaceMs: paceMs,
 		}
 		return body
 	}
@@ -38,19 +39,38 @@ func TestALargeFleetStillChecksForTwoClusters(t *testing.T) {
 	equal(t, len(first.received("Acquire")), 0)
 }
 
-func TestANewClientRepeatsNoSlowProbe(t *testing.T) {
-	t.Parallel()
-	first, second := crowdedNodes(t)
-	for _, node := range []*fakeNode{first, second} {
-		node.on("Get", crowded(func(*received) object {
-			// This outlasts the first attempt at each node.
-			time.Sleep(2 * time.Second)
-			return object{}
-		}))
+// closeAsSpare runs the idle timer of an endpoint's link, as if the link had long been unused.
+func (c *testClient) closeAsSpare(at int) {
+	set, spare := c.transport.endpoints, c.linkTo(at)
+	set.tell(func(*connectionPolicy, time.Duration) { spare.usedAt -= times.CrowdedIdle })
+	set.closeIfSpare(set.all[at], spare)
+}
+
+func TestOnlyALargeFleetClosesItsSpareConnections(t *testing.T) {
+	for _, isCrowded := range []bool{false, true} {
+		first, second := newFakeNode(t), newFakeNode(t)
+		if isCrowded {
+			first, second = crowdedNodes(t)
+		}
+		client := connect(t, Config{}, first, second)
+		client.mustAcquire(t, "a", Options{})
+		set, used := client.transport.endpoints, client.linkTo(0)
+		set.closeIfSpare(set.all[0], used)
+		client.closeAsSpare(1)
+		equal(t, client.linkTo(0), used)
+		equal(t, client.linkTo(1) == nil, isCrowded)
 	}
-	connectWithTimeouts(t, Config{}, first, second).mustAcquire(t, "a", Options{TTL: 3 * time.Second})
-	equal(t, len(first.received("Get")), 1)
-	equal(t, len(second.received("Get")), 1)
+}
+
+func TestADismissedHolderRenewsAtAnotherNode(t *testing.T) {
+	first, second := crowdedNodes(t)
+	client := connect(t, Config{}, first, second)
+	client.mustAcquire(t, "a", Options{})
+	first.await(t, "Pipeline").closeConnection()
+	until(t, "the dismissal", func() bool { return client.linkTo(0) == nil })
+	client.advance(testTTL / 3)
+	second.await(t, "Renew")
+	equal(t, len(first.received("Renew")), 0)
 }
 
 func TestALargeFleetLeavesANodeOnlyAtItsSecondNoLeader(t *testing.T) {
@@ -58,6 +78,7 @@ func TestALargeFleetLeavesANodeOnlyAtItsSecondNoLeader(t *testing.T) {
 	first.on("Acquire", crowded(grant), noLeader, crowded(grant), noLeader)
 	client := connect(t, Config{}, first, second)
 	client.mustAcquire(t, "a", Options{})
+	client.closeAsSpare(1)
 	client.mustAcquire(t, "b", Options{})
 	equal(t, len(second.received("Pipeline")), 0)
 	client.mustAcquire(t, "c", Options{})
@@ -68,7 +89,7 @@ func TestALargeFleetLeavesANodeOnlyAtItsSecondNoLeader(t *testing.T) {
 func TestARenewalOpensNoConnectionToFindTheLeader(t *testing.T) {
 	first, second := newFakeNode(t), newFakeNode(t)
 	first.on("Acquire", withHeader(grant, "test", 0))
-	second.on("Get", failWith("OVERLOADED", "not-done"))
+	second.on("Get", drop)
 	client := connect(t, Config{}, first, second)
 	client.mustAcquire(t, "a", Options{})
 	client.advance(testTTL / 3)
@@ -83,5 +104,7 @@ func TestALargeFleetRunsNoLivenessTimer(t *testing.T) {
 	set := client.transport.endpoints
 	_, untrack := set.liveness.track(testContext(t), set.all[0], nil)
 	defer untrack()
-	equal(t, ask(set, func(p *connectionPolicy, _ time.Duration) bool { return p.isTicking }), false)
+	until(t, "the last tick", func() bool {
+		return !ask(set, func(p *connectionPolicy, _ time.Duration) bool { return p.isTicking })
+	})
 }

@@ -53,15 +53,15 @@ func (c *Config) fillFromFolder(path string, keepsTLS bool) (problems []string) 
 }
 
 func readEndpoints(folder string) (endpoints []string, problem string) {
-	contents, err := os.ReadFile(filepath.Join(folder, "api-endpoints"))
+	contents, err := os.ReadFile(filepath.Join(folder, "endpoints"))
 	text := strings.Trim(string(contents), "\uFEFF, \t\r\n")
 	switch {
 	case os.IsNotExist(err):
-		return nil, "has no file \"api-endpoints\": run `fencepost deploy sync`, and copy the new folder"
+		return nil, "has no file \"endpoints\": run `fencepost deploy sync`, and copy the new folder"
 	case err != nil:
 		return nil, "cannot be read: " + err.Error()
 	case text == "":
-		return nil, `lists no node in "api-endpoints": give one host:port on each line`
+		return nil, `lists no node in "endpoints": give one host:port on each line`
 	}
 	return strings.Split(text, "\n"), ""
 }

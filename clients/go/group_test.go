@@ -117,7 +117,7 @@ func TestASlotOfAGrownSemaphoreIsNoShard(t *testing.T) {
 	t.Parallel()
 	slot := func(domain string) script {
 		return func(call *received) object {
-			return object{"requestId": call.RequestID, "granted": leaseOf(domain, 101)}
+			return object{"requestId": call.RequestId, "granted": leaseOf(domain, 101)}
 		}
 	}
 	node := newFakeNode(t)
@@ -130,8 +130,8 @@ func TestASlotOfAGrownSemaphoreIsNoShard(t *testing.T) {
 	equal(t, node.await(t, "Release").Lease.Domain, "g/shards#2")
 }
 
-func TestClusterRunsAGroupWithoutWebSockets(t *testing.T) {
-	address, _ := proxyTo(t, cluster(t).Plain, false)
+func TestClusterRunsAGroup(t *testing.T) {
+	address := cluster(t).Plain
 	join := func(running *atomic.Int64) func() error {
 		options := GroupOptions{Shards: 41, TTL: time.Hour}
 		_, leave := joinGroup(t, realClient(t, address, Config{}), options, func(ctx context.Context, _ int, _ *Lease) error {

@@ -1,6 +1,7 @@
 package fencepost
 
 import (
+	"context"
 	"net"
 	"strings"
 	"testing"
@@ -40,7 +41,7 @@ func TestOnlyRefusedDefaultEndpointsSuggestACluster(t *testing.T) {
 			_, err = client.Acquire(testContext(t), "a", Options{})
 			return strings.Contains(err.Error(), "refused")
 		})
-		equal(t, strings.Count(err.Error(), `"fencepost dev", or set FENCEPOST_API_ENDPOINTS`), hints)
+		equal(t, strings.Count(err.Error(), `"fencepost dev", or set FENCEPOST_ENDPOINTS`), hints)
 	}
 }
 
@@ -55,4 +56,10 @@ func TestInvalidArgumentsAreExplained(t *testing.T) {
 	fails(t, err, CodeInvalidOptions, "1001", "UTF-8")
 	_, err = observeAll(ctx, client.Client, "a", -1)
 	fails(t, err, CodeInvalidOptions, "from is -1")
+	_, err = observeAll(ctx, client.Client, "\xff", 0)
+	fails(t, err, CodeInvalidOptions, "the prefix", "UTF-8")
+	_, err = client.Get(ctx, "\xff")
+	fails(t, err, CodeInvalidOptions, "Get", "UTF-8")
+	err = client.Schedule(ctx, "a", ScheduleOptions{Cron: "\xff"}, func(context.Context, *Lease, Run) error { return nil })
+	fails(t, err, CodeInvalidOptions, "Cron", "UTF-8")
 }

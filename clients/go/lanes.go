@@ -9,7 +9,7 @@ import (
 )
 
 // A lane is a class of calls. Calls of different lanes never wait for each other: they have their own limits, and never
-// use a connection at the same time.
+// use a stream at the same time.
 type lane int
 
 const (
@@ -29,12 +29,9 @@ const (
 
 func (l lane) isPipelined() bool { return l != reads && l != probes }
 
-func (l lane) mayWait() bool { return l == joins || l == polls }
-
-// maxUnary limits the concurrent unary calls at one endpoint, because each needs its own connection.
-// Config.MaxLongPolls replaces the limit of the polls. By default, the polls and the joins together stay below the 576
-// connections of a node with 1 024 open files.
-var maxUnary = [laneCount]int{renewals: 16, changes: 64, joins: 64, polls: 500, reads: 64, probes: 2}
+// maxUnary limits the concurrent calls of these lanes at one endpoint. A burst of reads must leave streams of the
+// connection for the renewals, and a burst of first acquires needs only one header.
+var maxUnary = map[lane]int{reads: 256, probes: 2}
 
 const (
 	// maxWrites limits the changes in flight, and likewise the joins. A renewal waits at the nodes for the writes before
@@ -42,8 +39,6 @@ const (
 	maxWrites = 256
 	// joinTime is the longest time for which a join counts as a write. A node does not report when it queues a request.
 	joinTime = 250 * time.Millisecond
-	// minPoll is the shortest timeout of such a poll. It leaves the node time to commit the request.
-	minPoll = 400 * time.Millisecond
 )
 
 // limiter admits a number of concurrent attempts, and the others in the order of their arrival.
@@ -86,10 +81,4 @@ func (l *limiter) leaveWithin(d time.Duration) (leave func()) {
 			l.leave()
 		}
 	}
-}
-
-// pollTime returns the share of a round for a long poll that has entered.
-func (l *limiter) pollTime() time.Duration {
-	demand := int64(len(l.admitted)) + l.waiting.Load()
-	return max(times.PollRound*time.Duration(cap(l.admitted))/time.Duration(demand), minPoll)
 }

@@ -51,10 +51,10 @@ type Lease struct {
 
 	client *Client
 	// ref and ttl are copies, because a caller can change the exported fields.
-	ref pb.LeaseRef
+	ref *pb.LeaseRef
 	ttl time.Duration
 	// own is what Renew and Release name.
-	own         pb.LeaseRef
+	own         *pb.LeaseRef
 	hasCoolDown bool
 	crashGrace  time.Duration
 	ctx         *leaseContext
@@ -64,7 +64,7 @@ type Lease struct {
 	// workFailed says whether the work's last run has failed. Work may still fail after the close of the client.
 	workFailed atomic.Bool
 	// run is set in the lease of a schedule, and runSucceeded once its job has returned nil while the lease was held.
-	run          pb.Run
+	run          *pb.Run
 	runSucceeded atomic.Bool
 
 	mu sync.Mutex
@@ -96,12 +96,12 @@ func safeTime(ttl time.Duration) time.Duration {
 }
 
 // hold starts to renew a lease whose last confirmed call was sent at sentAt.
-func (c *Client) hold(info LeaseInfo, own pb.LeaseRef, sentAt time.Duration, terms Options) (*Lease, error) {
+func (c *Client) hold(info LeaseInfo, own *pb.LeaseRef, sentAt time.Duration, terms Options) (*Lease, error) {
 	now := c.transport.moment()
 	lease := &Lease{
 		LeaseInfo:   info,
 		client:      c,
-		ref:         pb.LeaseRef{Domain: info.Domain, Token: info.Token},
+		ref:         &pb.LeaseRef{Domain: info.Domain, Token: info.Token},
 		ttl:         info.TTL,
 		own:         own,
 		hasCoolDown: terms.CoolDown > 0,
@@ -254,7 +254,7 @@ func (l *Lease) settle(cause error) {
 		return
 	}
 	// The holder stopped before its safe deadline, so an expiry by the TTL came after the work and is no loss.
-	if lost := lossOf(l.ref, &got.body.Ended); lost.By == "lifeline" || (lost.Reason != "expired" && lost.Reason != "unspecified") {
+	if lost := lossOf(l.ref, got.body.Ended); lost.By == "lifeline" || (lost.Reason != "expired" && lost.Reason != "unspecified") {
 		l.releaseErr = lost
 		if _, warned := cause.(*LostError); !warned {
 			l.warnOfLoss(lost)
@@ -263,20 +263,20 @@ func (l *Lease) settle(cause error) {
 }
 
 // sendRelease releases the lease with the outcome of its work.
-func (l *Lease) sendRelease(isLost bool) (reply[pb.ReleaseResponse], error) {
-	request := pb.ReleaseRequest{Lease: &l.own}
+func (l *Lease) sendRelease(isLost bool) (reply[*pb.ReleaseResponse], error) {
+	request := pb.ReleaseRequest{Lease: l.own}
 	switch {
 	case l.hasHung():
-		request.Outcome = "WORK_OUTCOME_NO_PROGRESS"
+		request.Outcome = pb.WorkOutcome_WORK_OUTCOME_NO_PROGRESS
 	case isLost:
-		request.Outcome = "WORK_OUTCOME_ABANDONED"
+		request.Outcome = pb.WorkOutcome_WORK_OUTCOME_ABANDONED
 	case l.workFailed.Load():
-		request.Outcome = "WORK_OUTCOME_FAILED"
+		request.Outcome = pb.WorkOutcome_WORK_OUTCOME_FAILED
 	case l.runSucceeded.Load():
-		request.Outcome = "WORK_OUTCOME_SUCCEEDED"
+		request.Outcome = pb.WorkOutcome_WORK_OUTCOME_SUCCEEDED
 	}
 	limits := callLimits{timeout: l.ttl, attempt: l.client.transport.attemptTimeout(l.ttl)}
-	return cleanUp[pb.ReleaseResponse](l.client, "Release", &request, limits)
+	return cleanUp[*pb.ReleaseResponse](l.client, "Release", &request, limits)
 }
 
 func (l *Lease) warnOfLoss(lost *LostError) {

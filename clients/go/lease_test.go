@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
 )
@@ -99,7 +100,7 @@ func TestAFailedRenewalIsRetriedAtAnotherEndpoint(t *testing.T) {
 			lease := client.mustAcquire(t, "a", Options{})
 			client.advance(testTTL / 3)
 			until(t, "the renewal", func() bool { return lease.Remaining() == safeTime(testTTL) })
-			timeoutMs, _ := strconv.Atoi(second.await(t, "Renew").request.Header.Get("Connect-Timeout-Ms"))
+			timeoutMs := int(second.await(t, "Renew").timeout.Milliseconds())
 			equal(t, 2000 < timeoutMs && timeoutMs <= lateFactor*2000, true)
 			equal(t, client.transport.attemptTimeout(3*time.Second), 500*time.Millisecond)
 		})
@@ -109,7 +110,7 @@ func TestAFailedRenewalIsRetriedAtAnotherEndpoint(t *testing.T) {
 func TestRenewalsAreBatchedAndADeniedLeaseIsLostAlone(t *testing.T) {
 	node := newFakeNode(t)
 	node.on("Renew", func(call *received) object {
-		if slices.ContainsFunc(call.Leases, func(ref pb.LeaseRef) bool { return ref.Domain == "d/7" }) {
+		if slices.ContainsFunc(call.Leases, func(ref *pb.LeaseRef) bool { return ref.Domain == "d/7" }) {
 			return failWith("PERMISSION_DENIED", "not-done")(call)
 		}
 		return renewAll(call)
@@ -142,7 +143,7 @@ func TestARenewalHasAtMostAThousandLeases(t *testing.T) {
 	client := connect(t, Config{}, node)
 	var last *Lease
 	for at := range 1001 {
-		last, _ = client.hold(LeaseInfo{Domain: fmt.Sprint(at), Token: 1, TTL: testTTL}, pb.LeaseRef{Domain: fmt.Sprint(at), Token: 1}, 0, Options{CoolDown: time.Second})
+		last, _ = client.hold(LeaseInfo{Domain: fmt.Sprint(at), Token: 1, TTL: testTTL}, &pb.LeaseRef{Domain: fmt.Sprint(at), Token: 1}, 0, Options{CoolDown: time.Second})
 	}
 	client.advance(testTTL / 3)
 	until(t, "both calls", func() bool { return last.Remaining() == safeTime(testTTL) && len(node.received("Renew")) >= 2 })
@@ -177,7 +178,7 @@ func TestReleaseOutlivesItsContext(t *testing.T) {
 	lease.Release(ctx)
 	equal(t, context.Cause(lease.Context()), ErrReleased)
 	must(t, lease.Release(testContext(t)))
-	equal(t, node.received("Release")[1].Lease, pb.LeaseRef{Domain: "a", Token: 101})
+	equal(t, proto.Equal(node.received("Release")[1].Lease, &pb.LeaseRef{Domain: "a", Token: 101}), true)
 }
 
 func TestWithLeaseReportsTheWorkAndTheLoss(t *testing.T) {

@@ -3,13 +3,12 @@ package fencepost
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
-	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
 	"fencepost.invalid/fencepost/internal/times"
@@ -25,7 +24,7 @@ type lifelineAttempts struct {
 	*lifelineRun
 	ctx context.Context
 	// request has the number of the newest attempt.
-	request       pb.LifelineRequest
+	request       *pb.LifelineRequest
 	firstEndpoint int
 	open          map[*lifelineAttempt]context.CancelFunc
 	events        chan lifelineEvent
@@ -42,12 +41,15 @@ type lifelineAttempt struct {
 	number      uint32
 	startedAt   time.Time
 	isConfirmed bool
+	// isDraining is true once its connection takes no more calls.
+	isDraining bool
 }
 
-// lifelineEvent is the end of an attempt, or else a message with its pace.
+// lifelineEvent is the end of an attempt, a GOAWAY on its connection, or else a message with its pace.
 type lifelineEvent struct {
 	attempt *lifelineAttempt
 	end     *Error
+	drains  bool
 	pace    time.Duration
 }
 
@@ -57,7 +59,7 @@ func (r *lifelineRun) keepOpen(ctx context.Context) {
 	a := &lifelineAttempts{
 		lifelineRun:   r,
 		ctx:           ctx,
-		request:       pb.LifelineRequest{ID: r.id, Route: fmt.Sprintf("%x", route)},
+		request:       &pb.LifelineRequest{Id: r.id, Route: fmt.Sprintf("%x", route)},
 		firstEndpoint: ask(r.transport.endpoints, (*connectionPolicy).chooseFollower),
 		open:          map[*lifelineAttempt]context.CancelFunc{},
 		events:        make(chan lifelineEvent),
@@ -92,7 +94,7 @@ func (a *lifelineAttempts) openNext() {
 	all := a.transport.endpoints.all
 	to := all[(a.firstEndpoint+int(a.request.Number))%len(all)]
 	a.request.Number++
-	request := a.request
+	request := proto.CloneOf(a.request)
 	attempt := &lifelineAttempt{number: request.Number, startedAt: time.Now()}
 	ctx, cancel := context.WithCancel(a.ctx)
 	a.open[attempt] = cancel
@@ -103,9 +105,9 @@ func (a *lifelineAttempts) openNext() {
 		}
 	}
 	go func() {
-		end := a.transport.readLifeline(ctx, to, request, func(pace time.Duration) {
-			report(lifelineEvent{attempt: attempt, pace: pace})
-		})
+		confirmed := func(pace time.Duration) { report(lifelineEvent{attempt: attempt, pace: pace}) }
+		draining := func() { report(lifelineEvent{attempt: attempt, drains: true}) }
+		end := a.transport.readLifeline(ctx, to, request, confirmed, draining)
 		report(lifelineEvent{attempt: attempt, end: end})
 	}()
 	a.schedule(times.LifelineOpen, func() {
@@ -118,9 +120,13 @@ func (a *lifelineAttempts) handle(event lifelineEvent) {
 	if a.open[event.attempt] == nil || a.ctx.Err() != nil {
 		return
 	}
-	if event.end != nil {
+	switch {
+	case event.drains:
+		a.onDraining(event.attempt)
+		return
+	case event.end != nil:
 		a.onEnd(event.attempt, event.end)
-	} else {
+	default:
 		a.onMessage(event.attempt, event.pace)
 	}
 	a.markTried()
@@ -143,13 +149,29 @@ func (a *lifelineAttempts) onMessage(attempt *lifelineAttempt, pace time.Duratio
 	if !a.brokenAt.IsZero() && time.Since(a.brokenAt) > times.LifelineHarmless {
 		a.renewer.lifelineResumed()
 	}
-	a.wasEverConfirmed, a.request.Resumed = true, false
-	a.backoff, a.brokenAt = times.LifelineBackoff, time.Time{}
+	a.wasEverConfirmed, a.request.Resumed, a.brokenAt = true, false, time.Time{}
+	if attempt.isDraining {
+		return
+	}
+	a.backoff = times.LifelineBackoff
 	a.schedule(times.LifelineSilence, func() {
 		// A proxy may have closed the node's side of a silent stream.
 		a.noteBreak()
 		a.resume(0)
 	})
+}
+
+// onDraining opens the next attempt before a proxy that reloads closes the connection.
+func (a *lifelineAttempts) onDraining(attempt *lifelineAttempt) {
+	attempt.isDraining = true
+	switch {
+	case attempt.number < a.request.Number:
+	case attempt.isConfirmed:
+		a.resume(0)
+	default:
+		// A proxy may send GOAWAY after every request.
+		a.backOff()
+	}
 }
 
 func (a *lifelineAttempts) onEnd(attempt *lifelineAttempt, failure *Error) {
@@ -164,8 +186,7 @@ func (a *lifelineAttempts) onEnd(attempt *lifelineAttempt, failure *Error) {
 	}
 	wasSlow := !attempt.isConfirmed && time.Since(attempt.startedAt) >= times.LifelineSlow
 	longPause := times.LifelineRejected - jitter(times.LifelineRejected/2)
-	isUnknownRoute := failure.status == http.StatusNotFound || failure.status == http.StatusNotImplemented
-	isNotForwarded := isUnknownRoute && !a.wasEverConfirmed
+	isNotForwarded := failure.isUnknownMethod && !a.wasEverConfirmed
 	switch {
 	case isNotForwarded, failure.Code == "QUOTA_EXCEEDED", failure.Code == "INVALID_REQUEST":
 		// A cluster below version 7 responds with INVALID_REQUEST.
@@ -213,30 +234,33 @@ func (a *lifelineAttempts) spread() time.Duration {
 }
 
 // readLifeline calls confirmed at each message of one stream, and returns its end. Any close looks like a death, so the
-// stream has its own pool, no TCP keepalive, and is not tracked by [liveness].
-func (t *transport) readLifeline(ctx context.Context, to *endpoint, request pb.LifelineRequest, confirmed func(pace time.Duration)) *Error {
-	x := t.newExchange(ctx, to, reads)
-	x.keepsEndpoint = true
-	own := t.settings
-	own.noTCPKeepAlive = true
-	x.pool = newPool(own, func(ctx context.Context, _, _ string) (net.Conn, error) {
-		rounds := (request.Number - 1) / uint32(len(t.addresses))
-		return own.dialInTurn(ctx, to.address, x.turn+rounds)
-	})
-	defer x.pool.CloseIdleConnections()
-	stream, failure := x.openStream("Lifeline", request)
-	if failure != nil {
-		return failure
+// stream has its own link, and is not tracked by [liveness].
+func (t *transport) readLifeline(
+	ctx context.Context, to *endpoint, request *pb.LifelineRequest, confirmed func(pace time.Duration), draining func(),
+) *Error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	rounds := (request.Number - 1) / uint32(len(t.addresses))
+	turn := ask(t.endpoints, func(*connectionPolicy, time.Duration) uint32 { return to.turn })
+	own := t.newLink(to, turn+rounds, true)
+	defer own.close()
+	x := &exchange{transport: t, ctx: ctx, to: to, lane: reads, link: own, keepsEndpoint: true, sentBearer: t.bearerToken()}
+	stream, err := x.send("Lifeline", serverStream, request, time.Time{})
+	if err != nil {
+		return x.failed(err)
 	}
-	defer stream.Close()
+	go func() {
+		if own.awaitDraining(ctx) && ctx.Err() == nil {
+			draining()
+		}
+	}()
 	for {
-		data, failure := x.readEnvelope(stream)
-		if failure != nil {
-			return failure
+		var message pb.LifelineResponse
+		if err := receiveFrom(stream, &message); err != nil {
+			return x.failed(err)
 		}
 		// The header's revision and leader are old, so the client must not learn them.
-		var message pb.LifelineResponse
-		if json.Unmarshal(data, &message) != nil || message.Header.NodeID == "" {
+		if message.Header.GetNodeId() == "" {
 			return unexpected("the response is not one of a Fencepost node")
 		}
 		confirmed(fromMillis(message.Header.PaceMs))

@@ -2,9 +2,7 @@ package fencepost
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"io"
 	"strings"
 	"sync"
 	"time"
@@ -97,26 +95,26 @@ func (l *liveness) check(ctx context.Context, to *endpoint, domain string) {
 
 // askForLeader makes a local Verify, which is the cheapest call with a header. It returns "" after a failure.
 func (l *liveness) askForLeader(ctx context.Context, at *endpoint, domain string) string {
-	ctx, cancel := context.WithTimeout(ctx, times.LivenessCheck)
-	defer cancel()
 	if l.transport.bearerCallback.await(ctx, times.LivenessCheck) != nil {
 		return ""
 	}
 	x := l.transport.newExchange(ctx, at, probes)
+	defer x.finish()
 	x.keepsEndpoint = true
-	request := pb.VerifyRequest{Lease: &pb.LeaseRef{Domain: domain, Token: 1}, Freshness: "FRESHNESS_LOCAL"}
-	body, failure := x.post("Verify", "application/json", encode(request), times.LivenessCheck)
-	if failure != nil {
-		return ""
-	}
-	defer body.Close()
+	request := &pb.VerifyRequest{Lease: &pb.LeaseRef{Domain: domain, Token: 1}, Freshness: pb.Freshness_FRESHNESS_LOCAL}
 	var got pb.VerifyResponse
-	data, err := io.ReadAll(io.LimitReader(body, maxMessageBytes))
-	// A node without a leader must not erase the known leader.
-	if err != nil || json.Unmarshal(data, &got) != nil || got.Header.LeaderID == "" || checkHeader(x, &got) != nil {
+	if x.invoke("Verify", request, &got, times.LivenessCheck) != nil {
 		return ""
 	}
-	return got.Header.LeaderID
+	// A node without a leader must not erase the known leader.
+	if got.Header.GetLeaderId() == "" {
+		x.report(nil)
+		return ""
+	}
+	if x.checkHeader(got.Header) != nil {
+		return ""
+	}
+	return got.Header.LeaderId
 }
 
 // readableDomain returns a domain that every role for one of the waiting requests may read.
@@ -144,13 +142,11 @@ func subjectOf(request any) string {
 		return request.Leases[0].Domain
 	case *pb.GetRequest:
 		return request.Domain
-	case pb.GetRequest:
-		return request.Domain
-	case pb.VerifyRequest:
+	case *pb.VerifyRequest:
 		return request.Lease.Domain
-	case pb.ListRequest:
+	case *pb.ListRequest:
 		return request.Prefix
-	case pb.WatchRequest:
+	case *pb.WatchRequest:
 		return request.Prefix
 	}
 	return ""

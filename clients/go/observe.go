@@ -3,9 +3,7 @@ package fencepost
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"fmt"
-	"io"
 	"iter"
 	"slices"
 	"time"
@@ -13,9 +11,6 @@ import (
 	pb "fencepost.invalid/fencepost/internal/generated"
 	"fencepost.invalid/fencepost/internal/times"
 )
-
-// endOfStreamFlag marks the last envelope of a Connect stream.
-const endOfStreamFlag = 0x02
 
 // Observation holds the changes since the previous one.
 type Observation struct {
@@ -66,8 +61,12 @@ type Change struct {
 // [Config.CallTimeout], or if a retry cannot help. A gap that no node can fill has the code [CodeCompacted].
 func (c *Client) Observe(ctx context.Context, prefix string, from int64) iter.Seq2[Observation, error] {
 	return func(yield func(Observation, error) bool) {
+		problems := textProblems("the prefix", prefix)
 		if from < 0 {
-			yield(Observation{}, invalid("Observe", fmt.Sprintf("from is %d, but must be a revision, or 0 for now", from)))
+			problems = append(problems, fmt.Sprintf("from is %d, but must be a revision, or 0 for now", from))
+		}
+		if err := invalid("Observe", problems...); err != nil {
+			yield(Observation{}, err)
 			return
 		}
 		observing, cancel := c.untilClosed(ctx)
@@ -134,14 +133,14 @@ func (w *watcher) run(ctx context.Context) error {
 func (w *watcher) attempt(ctx context.Context, to *endpoint) (worked bool, failure *Error) {
 	// pending has the start of a revision that spans several messages. The next attempt requests it again.
 	var pending []Change
-	request := pb.WatchRequest{Prefix: w.prefix, StartRevision: w.next}
+	request := &pb.WatchRequest{Prefix: w.prefix, StartRevision: w.next}
 	broken := w.transport.watch(ctx, to, request, func(message *pb.WatchResponse) bool {
 		changes := append(pending, changesOf(message)...)
 		if failure = w.validate(message, changes); failure != nil {
 			return false
 		}
 		// Any other message comes from a newer node.
-		if message.Events == nil && message.Progress == nil {
+		if message.GetEvents() == nil && message.GetProgress() == nil {
 			return true
 		}
 		revision, complete := message.Header.Revision, len(changes)
@@ -160,7 +159,7 @@ func (w *watcher) validate(message *pb.WatchResponse, changes []Change) *Error {
 	if w.incarnation != "" && message.Header.Incarnation != w.incarnation {
 		return &Error{Code: CodeCompacted, Message: fmt.Sprintf(gap, w.next, "the cluster was bootstrapped again")}
 	}
-	if message.Compacted != nil {
+	if message.GetCompacted() != nil {
 		return &Error{Code: CodeCompacted, Message: fmt.Sprintf(gap, w.next, "they are too old")}
 	}
 	inOrder, before := message.Header.Revision >= w.next-1, w.next
@@ -168,23 +167,20 @@ func (w *watcher) validate(message *pb.WatchResponse, changes []Change) *Error {
 		inOrder, before = inOrder && change.Revision >= before, change.Revision
 	}
 	if !inOrder {
-		return unexpected("node %s reported changes out of order", message.Header.NodeID)
+		return unexpected("node %s reported changes out of order", message.Header.NodeId)
 	}
 	return nil
 }
 
 // changesOf skips the kinds that only a newer node knows.
 func changesOf(message *pb.WatchResponse) (changes []Change) {
-	if message.Events == nil {
-		return nil
-	}
-	for _, event := range message.Events.Events {
+	for _, event := range message.GetEvents().GetEvents() {
 		var change Change
-		switch grant, end, queue := event.Granted, event.Ended, event.QueueChanged; {
+		switch grant, end, queue := event.GetGranted(), event.GetEnded(), event.GetQueueChanged(); {
 		case grant != nil:
-			change = Change{Kind: Granted, Domain: grant.Domain, Token: grant.Token, Lease: infoOf(*grant, message.Header)}
+			change = Change{Kind: Granted, Domain: grant.Domain, Token: grant.Token, Lease: infoOf(grant, message.Header)}
 		case end != nil:
-			change = Change{Kind: Ended, Domain: end.Lease.Domain, Token: end.Lease.Token}
+			change = Change{Kind: Ended, Domain: end.Lease.GetDomain(), Token: end.Lease.GetToken()}
 			change.Reason, change.By, change.Note = reasonOf(end.Reason), end.By, end.Note
 		case queue != nil:
 			change = Change{Kind: QueueChanged, Domain: queue.Domain, QueueLength: int(queue.QueueLength)}
@@ -198,7 +194,7 @@ func changesOf(message *pb.WatchResponse) (changes []Change) {
 }
 
 // watch passes the messages of one Watch stream to handle, until handle returns false or the stream ends.
-func (t *transport) watch(ctx context.Context, to *endpoint, request pb.WatchRequest, handle func(*pb.WatchResponse) bool) *Error {
+func (t *transport) watch(ctx context.Context, to *endpoint, request *pb.WatchRequest, handle func(*pb.WatchResponse) bool) *Error {
 	if failure := t.bearerCallback.await(ctx, times.FirstAttempt); failure != nil {
 		return failure
 	}
@@ -211,45 +207,22 @@ func (t *transport) watch(ctx context.Context, to *endpoint, request pb.WatchReq
 	defer func() { timer.Stop() }()
 
 	x := t.newExchange(ctx, to, reads)
-	stream, failure := x.openStream("Watch", request)
-	if failure != nil {
-		return failure
-	}
-	defer stream.Close()
-	for {
-		data, failure := x.readEnvelope(stream)
+	defer x.finish()
+	stream, err := x.send("Watch", serverStream, request, time.Time{})
+	for err == nil {
+		message := &pb.WatchResponse{}
+		if err = receiveFrom(stream, message); err != nil {
+			break
+		}
 		// The time that the consumer takes is not a silence of the node.
 		timer.Stop()
-		var message *pb.WatchResponse
-		if failure == nil {
-			message, failure = decode[pb.WatchResponse](x, data)
-		}
-		if failure != nil || !handle(message) {
+		if failure := x.checkHeader(message.Header); failure != nil || !handle(message) {
 			return failure
 		}
+		// The connection has worked until now.
+		x.sentAt = t.endpoints.now()
 		timer = limit(times.WatchSilence)
 	}
-}
-
-// readEnvelope returns the next message of a stream. The end of the stream is an error, because a watch has none.
-func (x *exchange) readEnvelope(stream io.Reader) ([]byte, *Error) {
-	var prefix [5]byte
-	if _, err := io.ReadFull(stream, prefix[:]); err != nil {
-		return nil, x.broken(err)
-	}
-	size := binary.BigEndian.Uint32(prefix[1:])
-	if size > maxMessageBytes {
-		return nil, x.fail(unexpected("a message of the stream has %d bytes", size))
-	}
-	data := make([]byte, size)
-	if _, err := io.ReadFull(stream, data); err != nil {
-		return nil, x.broken(err)
-	}
-	if prefix[0]&endOfStreamFlag == 0 {
-		return data, nil
-	}
-	if failure := endOfStreamError(data); failure != nil {
-		return nil, x.fail(failure)
-	}
-	return nil, x.broken(io.EOF)
+	// Even a regular end is an error, because a watch has none.
+	return x.failed(err)
 }

@@ -31,9 +31,9 @@ func changed(domain string, revision, complete int) string {
 func TestObserveResumesAfterTheLastCompleteRevision(t *testing.T) {
 	t.Parallel()
 	first, second := newFakeNode(t), newFakeNode(t)
-	compacted := watchStream(`{}`, `{"compacted": {}}`)
-	first.on("Watch", compacted, watchStream(`{}`, changed("b", 8, 7), changed("c", 8, 8)))
-	second.on("Watch", watchStream(`{}`, changed("a", 7, 7), changed("b", 8, 7)), compacted)
+	compacted := watchStream(nil, `{"compacted": {}}`)
+	first.on("Watch", compacted, watchStream(nil, changed("b", 8, 7), changed("c", 8, 8)))
+	second.on("Watch", watchStream(nil, changed("a", 7, 7), changed("b", 8, 7)), compacted)
 	seen, err := observeAll(testContext(t), connect(t, Config{}, first, second).Client, "", 5)
 	equal(t, seen, "7:a 8:b 8:c")
 	fails(t, err, CodeCompacted, "revision 9", "too old")
@@ -43,9 +43,9 @@ func TestObserveResumesAfterTheLastCompleteRevision(t *testing.T) {
 func TestObserveReportsWhatItCannotResume(t *testing.T) {
 	t.Parallel()
 	for code, next := range map[string]script{
-		CodeCompacted:        watchStream(`{}`, changed("a", 7, 7), strings.Replace(changed("b", 8, 8), "first", "second", 1)),
-		CodeUnexpectedAnswer: watchStream(`{}`, changed("a", 7, 7), changed("a", 7, 7)),
-		CodeUnreachable:      watchStream(`{}`, changed("a", 7, 7)),
+		CodeCompacted:        watchStream(nil, changed("a", 7, 7), strings.Replace(changed("b", 8, 8), "first", "second", 1)),
+		CodeUnexpectedAnswer: watchStream(nil, changed("a", 7, 7), changed("a", 7, 7)),
+		CodeUnreachable:      watchStream(nil, changed("a", 7, 7)),
 	} {
 		node := newFakeNode(t)
 		node.on("Watch", next, drop)

@@ -76,7 +76,6 @@ func (o Options) problems(domain string) []string {
 	size := 0
 	for key, value := range o.Metadata {
 		size += len(key) + len(value)
-		// The strings of a message are UTF-8, and package encoding/json would silently replace other bytes.
 		if !utf8.ValidString(key) || !utf8.ValidString(value) {
 			problems = append(problems, fmt.Sprintf("the entry %.50q of Metadata must be valid UTF-8", key))
 		}
@@ -90,6 +89,14 @@ func (o Options) problems(domain string) []string {
 func takeoverProblems(crashGrace, progressTimeout time.Duration) []string {
 	problems := rangeProblems("CrashGrace", crashGrace, times.MinCrashGrace, times.MaxCrashGrace)
 	return append(problems, rangeProblems("ProgressTimeout", progressTimeout, time.Millisecond, 30*day)...)
+}
+
+// textProblems rejects a string that no message can carry.
+func textProblems(name, text string) []string {
+	if utf8.ValidString(text) {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s is %.50q, but must be valid UTF-8", name, text)}
 }
 
 func ttlProblems(ttl time.Duration) []string {

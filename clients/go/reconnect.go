@@ -6,7 +6,94 @@ import (
 	"fencepost.invalid/fencepost/internal/times"
 )
 
-// This file reports the outcomes of attempts to the connection policy, and replaces connections when the policy says so.
+// This file gives attempts their links, reports the outcomes to the connection policy, and replaces links when the policy
+// says so.
+
+// retain returns the endpoint's link, which stays open until release.
+func (t *transport) retain(to *endpoint) *link {
+	set := t.endpoints
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	l := to.link
+	if l == nil {
+		l = t.newLink(to, to.turn, false)
+		// The reader of a lasting connection would keep a bubble's time from advancing.
+		if !t.inBubble && !set.isClosed {
+			to.link = l
+			l.idle = time.AfterFunc(times.CrowdedIdle, func() { set.closeIfSpare(to, l) })
+		}
+	}
+	l.users++
+	return l
+}
+
+func (s *endpoints) release(at *endpoint, l *link) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l.users, l.usedAt = l.users-1, s.now()
+	if l.users == 0 && l != at.link {
+		l.close()
+	}
+}
+
+// disconnect closes the link after its attempts in flight. The next attempt opens a new one. It needs the mutex of
+// [endpoints].
+func (e *endpoint) disconnect() {
+	if e.link == nil {
+		return
+	}
+	e.link.idle.Stop()
+	if e.link.users == 0 {
+		e.link.close()
+	}
+	e.link = nil
+}
+
+// closeIfSpare closes an unused link in a large fleet, where each node would otherwise keep a connection to every client.
+func (s *endpoints) closeIfSpare(at *endpoint, l *link) {
+	s.tell(func(p *connectionPolicy, now time.Duration) {
+		switch unused := now - l.usedAt; {
+		case l != at.link:
+		case l.users > 0 || !p.isCrowded():
+			l.idle.Reset(times.CrowdedIdle)
+		case unused < times.CrowdedIdle:
+			l.idle.Reset(times.CrowdedIdle - unused)
+		default:
+			p.disconnected(at.at)
+			at.disconnect()
+		}
+	})
+}
+
+// dismiss follows the end of an idle stream, which no call has seen. It reports whether to renew early.
+func (s *endpoints) dismiss(at *endpoint, l *link) bool {
+	return ask(s, func(p *connectionPolicy, now time.Duration) bool {
+		if l != at.link || !p.dismissed(now, at.at) {
+			return false
+		}
+		p.disconnected(at.at)
+		at.disconnect()
+		return true
+	})
+}
+
+// close closes every link after its attempts in flight.
+func (s *endpoints) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isClosed = true
+	for _, each := range s.all {
+		each.disconnect()
+	}
+}
+
+// carryOut needs the mutex of [endpoints].
+func (e *endpoint) carryOut(action reconnect) {
+	if action == replace && e.link != nil {
+		e.turn = e.link.turn + 1
+		e.disconnect()
+	}
+}
 
 // reasonFor returns the reason of a failure, as the policy names it.
 func reasonFor(failure *Error) string {
@@ -18,67 +105,56 @@ func reasonFor(failure *Error) string {
 
 // report takes the failure of the exchange, or nil.
 func (x *exchange) report(failure *Error) {
-	attempt, to := sentAttempt{sentAt: x.sentAt, isRenewal: x.lane == renewals}, x.to
-	action := ask(x.endpoints, func(p *connectionPolicy, now time.Duration) reconnect {
-		if failure == nil {
-			p.succeeded(to.at)
-		} else {
-			p.failed(now, to.at, reasonFor(failure))
-		}
+	x.endpoints.tell(func(p *connectionPolicy, now time.Duration) {
 		switch {
-		case to.generation.Load() != x.generation:
-			return keep
-		case x.connected.Load():
-			return to.counted(outcomeAt(p, now, to.at, attempt, failure))
-		// Among few clients, a slow upgrade leads to unary calls instead.
-		case hasTimedOut(failure) && p.awaitsHandshakes():
-			return to.counted(p.stalled(now, to.at, attempt))
+		case x.keepsEndpoint:
+		case failure == nil:
+			p.succeeded(x.to.at)
+		default:
+			p.failed(now, x.to.at, reasonFor(failure))
 		}
-		return keep
+		// Attempts that fail together cause one replacement.
+		if x.link == x.to.link {
+			x.to.carryOut(x.judgeLink(p, now, failure))
+		} else if x.inBubble && failure != nil {
+			x.to.turn = x.link.turn + 1
+		}
 	})
-	if action == replace {
-		to.turn.CompareAndSwap(x.turn, x.turn+1)
-		x.replaceConnections(to, x.lane)
-	}
 }
 
-func outcomeAt(p *connectionPolicy, now time.Duration, at int, attempt sentAttempt, failure *Error) reconnect {
-	if failure == nil {
+func (x *exchange) judgeLink(p *connectionPolicy, now time.Duration, failure *Error) reconnect {
+	at, attempt := x.to.at, sentAttempt{sentAt: x.sentAt, isRenewal: x.lane == renewals}
+	switch {
+	case failure == nil:
+		x.link.respondedAt = now
 		return p.responded(now, at, attempt, "")
-	}
-	if reasonFor(failure) != noResponse {
+	case reasonFor(failure) != noResponse:
+		x.link.respondedAt = now
 		return p.responded(now, at, attempt, failure.Code)
-	}
-	if hasTimedOut(failure) {
+	case hasTimedOut(failure) && x.link.isConnecting():
+		return p.stalled(now, at, attempt)
+	case hasTimedOut(failure):
 		return p.timedOut(now, at, attempt)
+	// After a later response, only the attempt's own stream has failed.
+	case x.link.respondedAt >= x.sentAt:
+		return keep
 	}
 	return p.broke(now, at)
 }
 
 func hasTimedOut(failure *Error) bool {
-	if failure == nil {
-		return false
-	}
 	_, isSilence := failure.cause.(silence)
 	return isSilence
 }
 
-// counted needs the mutex of [endpoints], so that attempts that fail together cause one replacement.
-func (e *endpoint) counted(action reconnect) reconnect {
-	if action == replace {
-		e.generation.Add(1)
-	}
-	return action
-}
-
-// whenOverdue calls then and r.overdue when the attempt is overdue, unless stop is called first.
-func (x *exchange) whenOverdue(r *rpc, then func()) (stop func() bool) {
+// whenOverdue calls r.overdue when the attempt is overdue, unless stop is called first.
+func (x *exchange) whenOverdue(r *rpc) (stop func() bool) {
 	if r.overdue == nil {
 		return func() bool { return false }
 	}
 	return time.AfterFunc(r.dueAfter, func() {
 		x.endpoints.tell(func(p *connectionPolicy, now time.Duration) { p.overdue(now, x.to.at, x.sentAt) })
-		then()
+		x.link.pipeline.retireSilent(r.lane)
 		cause := silence(r.dueAfter)
 		message := x.to.address + ": " + cause.Error()
 		r.overdue(&Error{Code: CodeUnreachable, Message: message, Retryable: true, OutcomeUnknown: true, cause: cause})
@@ -87,33 +163,7 @@ func (x *exchange) whenOverdue(r *rpc, then func()) (stop func() bool) {
 
 // reportRenewal precedes each renewal.
 func (t *transport) reportRenewal(to *endpoint) {
-	isConnecting := to.pipeline.isUpgrading(renewals)
-	action := ask(t.endpoints, func(p *connectionPolicy, now time.Duration) reconnect {
-		return to.counted(p.renewing(now, to.at, isConnecting))
+	t.endpoints.tell(func(p *connectionPolicy, now time.Duration) {
+		to.carryOut(p.renewing(now, to.at, to.link != nil && to.link.isConnecting()))
 	})
-	if action == replace {
-		to.turn.Add(1)
-		to.pipeline.fallBackUnlessProven()
-		t.replaceConnections(to, renewals)
-	}
-}
-
-// replaceConnections leaves the attempts in flight their connections.
-func (t *transport) replaceConnections(to *endpoint, l lane) {
-	to.poolOf(l).Swap(newPool(t.settings, to.dial)).CloseIdleConnections()
-	to.pipeline.retire()
-}
-
-// awaitsUpgrades reports whether a slow upgrade means a busy node, and not a proxy without WebSockets.
-func (t *transport) awaitsUpgrades() bool {
-	return t.hasStreamed.Load() && ask(t.endpoints, func(p *connectionPolicy, _ time.Duration) bool { return p.awaitsHandshakes() })
-}
-
-// upgradePatience returns how long calls wait for an endpoint's first upgrade before they become unary.
-func (t *transport) upgradePatience() time.Duration {
-	patience := t.minTimeout/2 + t.endpoints.spread()
-	if t.endpoints.isCrowded() {
-		patience = max(patience, times.CrowdedSilence)
-	}
-	return min(patience, t.callTimeout/4)
 }

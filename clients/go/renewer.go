@@ -214,7 +214,7 @@ func (r *renewer) step(ctx context.Context) time.Duration {
 // renew makes one attempt for the batch. The next step retries a failure, usually at another endpoint. It also
 // retries an overdue attempt, whose late response still counts.
 func (r *renewer) renew(ctx context.Context, batch []*renewal) {
-	var leases []pb.LeaseRef
+	var leases []*pb.LeaseRef
 	shortest := day
 	for _, each := range batch {
 		leases = append(leases, each.lease.own)
@@ -234,7 +234,7 @@ func (r *renewer) renew(ctx context.Context, batch []*renewal) {
 		}
 	}
 	request.deadline = time.Now().Add(max(shortest, request.timeout))
-	got, _, failure := attempt[pb.RenewResponse](ctx, t, &request)
+	got, _, failure := attempt[*pb.RenewResponse](ctx, t, &request)
 	if failure == nil && len(got.body.Results) != len(batch) {
 		failure = unexpected("the renewal of %d leases has %d results", len(batch), len(got.body.Results))
 	}
@@ -277,19 +277,19 @@ func (r *renewer) retry(batch []*renewal, failure *Error) {
 }
 
 // record needs the mutex. If the response is late, a retry may be in flight.
-func (r *renewer) record(batch []*renewal, got reply[pb.RenewResponse], isLate bool) {
+func (r *renewer) record(batch []*renewal, got reply[*pb.RenewResponse], isLate bool) {
 	now := r.transport.moment()
 	r.lastTook = now.time - got.sentAt
 	for at, each := range batch {
 		each.inFlight = each.inFlight && isLate
 		switch result := got.body.Results[at]; {
-		case result.Live != nil:
+		case result.GetLive() != nil:
 			if inJeopardy := each.lease.renewed(got.sentAt, now); inJeopardy {
 				r.wakeBy(now.time)
 			}
 			each.confirmed(got.sentAt)
-		case result.Ended != nil:
-			each.lease.end(lossOf(each.lease.ref, result.Ended))
+		case result.GetEnded() != nil:
+			each.lease.end(lossOf(each.lease.ref, result.GetEnded()))
 		default:
 			each.failed(unexpected("the renewal has a result that this client does not know"), now.time)
 		}
@@ -297,7 +297,7 @@ func (r *renewer) record(batch []*renewal, got reply[pb.RenewResponse], isLate b
 	}
 }
 
-func renewalOf(leases ...pb.LeaseRef) rpc {
+func renewalOf(leases ...*pb.LeaseRef) rpc {
 	return rpc{method: "Renew", request: &pb.RenewRequest{Leases: leases}, lane: renewals}
 }
 

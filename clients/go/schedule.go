@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"slices"
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
@@ -122,7 +123,8 @@ func (o ScheduleOptions) attempt(ctx context.Context, lease *Lease, job func(con
 
 // problems leaves the expression, the time zone and their combination with an interval to the cluster.
 func (o ScheduleOptions) problems(domain string) []string {
-	return append(o.leaseOptions().problems(domain), rangeProblems("Every", o.Every, minInterval, maxInterval)...)
+	return slices.Concat(o.leaseOptions().problems(domain), rangeProblems("Every", o.Every, minInterval, maxInterval),
+		textProblems("Cron", o.Cron), textProblems("TimeZone", o.TimeZone))
 }
 
 func (o ScheduleOptions) leaseOptions() Options {

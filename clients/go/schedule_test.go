@@ -13,8 +13,8 @@ const testDueAtMs = 1_800_000_000_123
 
 func grantRun(call *received) object {
 	lease := leaseOf(call.Domain, 101)
-	lease.Run = pb.Run{DueAtUnixMs: testDueAtMs, Attempt: 2}
-	return object{"requestId": call.RequestID, "granted": lease}
+	lease.Run = &pb.Run{DueAtUnixMs: testDueAtMs, Attempt: 2}
+	return object{"requestId": call.RequestId, "granted": lease}
 }
 
 func TestScheduleReportsOnlyARealSuccess(t *testing.T) {
@@ -74,7 +74,7 @@ func TestScheduleWithdrawsAGrantWithoutARunAndKeepsAsking(t *testing.T) {
 		return nil
 	}))
 	fails(t, retried, codeNodeBehind, "ignored the schedule")
-	equal(t, node.await(t, "Withdraw").RequestID, node.received("Acquire")[0].RequestID)
+	equal(t, node.await(t, "Withdraw").RequestId, node.received("Acquire")[0].RequestId)
 }
 
 func TestScheduleRejectsInvalidArgumentsAndAClosedClient(t *testing.T) {

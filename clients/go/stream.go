@@ -3,17 +3,15 @@ package fencepost
 import (
 	"context"
 	"errors"
-	"io"
-	"net/http"
-	"net/http/httptrace"
 	"runtime"
 	"slices"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
 	pb "fencepost.invalid/fencepost/internal/generated"
-	"fencepost.invalid/fencepost/internal/protobuf"
 	"fencepost.invalid/fencepost/internal/times"
-	"fencepost.invalid/fencepost/internal/websocket"
 )
 
 const (
@@ -26,7 +24,7 @@ const (
 
 // operation is one attempt on a stream.
 type operation struct {
-	message  pb.Operation
+	message  *pb.Operation
 	timeout  time.Duration
 	deadline time.Time
 	// done is closed when the operation is finished, which means that it has its outcome.
@@ -43,8 +41,8 @@ type outcome struct {
 	connected bool
 }
 
-// stream is one WebSocket of the Pipeline method. The mutex of its [pipeline] guards it. The methods add, finish,
-// failAll, retire, abandon, expireBy, expire, timeOut and isNodeBusy need that mutex. The others take it.
+// stream is one call of the Pipeline method. The mutex of its [pipeline] guards it. The methods add, finish,
+// failAll, retire, retireSilent, abandon, expireBy and expire need that mutex. The others take it.
 type stream struct {
 	owner  *pipeline
 	bearer string
@@ -55,8 +53,6 @@ type stream struct {
 	// expiry is the timer of all operations. It runs at expiresAt, unless that is zero.
 	expiry    *time.Timer
 	expiresAt time.Time
-	// silentSince is the start of the first operation that has timed out since the last message, if any.
-	silentSince time.Time
 
 	lane   lane
 	lastID uint32
@@ -66,12 +62,13 @@ type stream struct {
 	// callers counts the operations that are not finished.
 	callers int
 	// lastResults is the number of results in the last message, or 0 before the first.
-	lastResults               int
-	dialed, upgraded, retired bool
+	lastResults int
+	// started is true once the link has a connection for the stream.
+	started, retired bool
 }
 
 // openStream starts to connect. It needs the mutex.
-func (p *pipeline) openStream(bearer string, pool *http.Transport) *stream {
+func (p *pipeline) openStream(bearer string) *stream {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &stream{
 		owner:  p,
@@ -80,14 +77,14 @@ func (p *pipeline) openStream(bearer string, pool *http.Transport) *stream {
 		wakeUp: make(chan struct{}, 1),
 		open:   map[uint32]*operation{},
 	}
-	s.idle = s.after(times.HTTPIdle, func() {
+	s.idle = s.after(times.StreamIdle, func() {
 		if s.callers == 0 {
 			s.retire()
 		}
 	})
 	s.expiry = s.after(Forever, s.expire)
 	p.streams = append(p.streams, s)
-	go s.run(ctx, pool)
+	go s.run(ctx)
 	return s
 }
 
@@ -104,7 +101,7 @@ func (s *stream) after(d time.Duration, action func()) *time.Timer {
 func (s *stream) add(op *operation, l lane) {
 	// The ids wrap around, but no operation stays open for that long.
 	s.lastID++
-	s.lane, op.message.ID = l, s.lastID
+	s.lane, op.message.Id = l, s.lastID
 	s.open[s.lastID] = op
 	s.callers++
 	s.expireBy(op.deadline)
@@ -121,12 +118,12 @@ func (s *stream) finish(op *operation, body any, err error) {
 		return
 	}
 	op.finished = true
-	op.outcome.body, op.outcome.err, op.outcome.connected = body, err, s.upgraded
+	op.outcome.body, op.outcome.err, op.outcome.connected = body, err, op.sent
 	close(op.done)
 	if s.callers--; s.callers == 0 && s.retired {
 		s.close()
 	} else if s.callers == 0 {
-		s.idle.Reset(times.HTTPIdle)
+		s.idle.Reset(times.StreamIdle)
 		s.expiry.Stop()
 		s.expiresAt = time.Time{}
 	}
@@ -134,7 +131,7 @@ func (s *stream) finish(op *operation, body any, err error) {
 
 func (s *stream) failAll(err error) {
 	for _, op := range s.open {
-		delete(s.open, op.message.ID)
+		delete(s.open, op.message.Id)
 		s.finish(op, nil, err)
 	}
 }
@@ -143,18 +140,22 @@ func (s *stream) retire() {
 	s.retired = true
 	s.idle.Stop()
 	s.owner.streams = slices.DeleteFunc(s.owner.streams, func(each *stream) bool { return each == s })
-	if s.upgraded && !s.owner.hasStream() {
-		s.owner.reportStreams()
-	}
 	if s.callers == 0 {
 		s.close()
+	}
+}
+
+// retireSilent keeps a stream that only waits for its connection, which the connection policy judges.
+func (s *stream) retireSilent() {
+	if s.started {
+		s.retire()
 	}
 }
 
 // abandon ends the caller's wait. An operation that is still unsent is never sent.
 func (s *stream) abandon(op *operation, err error) {
 	if !op.finished && !op.sent {
-		delete(s.open, op.message.ID)
+		delete(s.open, op.message.Id)
 	}
 	s.finish(op, nil, err)
 }
@@ -176,116 +177,39 @@ func (s *stream) expire() {
 		case op.deadline.After(now):
 			s.expireBy(op.deadline)
 		default:
-			s.timeOut(op, now)
+			s.abandon(op, silence(op.timeout))
+			s.retireSilent()
 		}
 	}
-}
-
-func (s *stream) timeOut(op *operation, now time.Time) {
-	if s.silentSince.IsZero() {
-		s.silentSince = op.deadline.Add(-op.timeout)
-	}
-	// A proxy may accept the upgrade and then forward nothing.
-	if s.dialed && s.lastResults == 0 && !s.isNodeBusy(now) {
-		s.owner.upgradeFailed()
-	}
-	s.abandon(op, silence(op.timeout))
-}
-
-// isNodeBusy reports whether the size of the fleet explains the stream's silence.
-func (s *stream) isNodeBusy(now time.Time) bool {
-	t := s.owner.transport
-	isBrief := now.Sub(s.silentSince) < times.CrowdedSilence
-	return (isBrief && t.endpoints.isCrowded()) || (!s.upgraded && t.awaitsUpgrades())
 }
 
 // run is the life of the stream.
-func (s *stream) run(ctx context.Context, pool *http.Transport) {
-	err := s.serve(ctx, pool)
+func (s *stream) run(ctx context.Context) {
+	defer s.close()
+	p := s.owner
+	call, err := p.link.open(ctx, "Pipeline", duplexStream, s.bearer, time.Time{})
+	if err == nil {
+		s.locked(func() { s.started = true })
+		go s.write(ctx, call)
+		err = s.read(call)
+	}
 	var wasIdle bool
 	s.locked(func() {
-		wasIdle = s.upgraded && s.callers == 0 && !s.retired
-		// A failed dial says nothing about upgrades, and neither does the client's own close.
-		if s.dialed && ctx.Err() == nil && s.lastResults == 0 {
-			s.owner.upgradeFailed()
+		wasIdle = s.started && s.callers == 0 && !s.retired
+		if failure, ok := err.(*Error); ok {
+			err = s.endError(failure)
 		}
 		s.retire()
 		s.failAll(err)
+		s.idle.Stop()
 		s.expiry.Stop()
 	})
-	// No call has seen this end.
-	t, at := s.owner.transport, s.owner.endpoint.at
-	if wasIdle && ask(t.endpoints, func(p *connectionPolicy, now time.Duration) bool { return p.dismissed(now, at) }) {
-		t.onIdleStreamEnd()
+	if wasIdle && p.transport.endpoints.dismiss(p.endpoint, p.link) {
+		p.transport.onIdleStreamEnd()
 	}
 }
 
-// serve returns the error for the operations that are open when the connection ends.
-func (s *stream) serve(ctx context.Context, pool *http.Transport) error {
-	socket, err := s.upgrade(ctx, pool)
-	if err != nil {
-		s.locked(func() {
-			// If the cause also affects unary calls, they diagnose it.
-			if s.dialed {
-				err = errNoStream
-			}
-		})
-		return err
-	}
-	context.AfterFunc(ctx, socket.Close)
-	s.locked(func() {
-		s.upgraded, s.owner.fallback = true, false
-		// The time of the handshake is no silence of the stream.
-		if s.callers > 0 {
-			s.silentSince = time.Now()
-		}
-		if !s.retired {
-			s.owner.reportStreams()
-		}
-	})
-	go s.write(ctx, socket)
-	return s.read(socket)
-}
-
-// upgrade prefers an idle connection of the pool, such as that of the probe before the first acquire.
-func (s *stream) upgrade(ctx context.Context, pool *http.Transport) (*websocket.Conn, error) {
-	t := s.owner.transport
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	giveUp := time.AfterFunc(Forever, cancel)
-	defer giveUp.Stop()
-	// A proxy may never respond to an upgrade. The handshake then continues without its callers. Where upgrades
-	// work, or in a large fleet, a slow one means a busy node, which many unary calls would only make busier.
-	slow := s.after(Forever, func() {
-		if !s.upgraded && !s.owner.proven {
-			s.owner.fallback = true
-			s.failAll(errNoStream)
-		}
-	})
-	defer slow.Stop()
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		// The pool starts again if an idle connection turns out to be closed.
-		GetConn: func(string) { s.locked(func() { s.dialed = false }) },
-		GotConn: func(httptrace.GotConnInfo) {
-			s.locked(func() { s.dialed = true })
-			if t.awaitsUpgrades() {
-				giveUp.Reset(times.MaxCrowdedHandshake)
-				return
-			}
-			slow.Reset(t.upgradePatience())
-			giveUp.Reset(dialTimeout)
-		},
-	})
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, t.url(s.owner.endpoint.address, "Pipeline"), nil)
-	if err != nil {
-		return nil, err
-	}
-	authorize(request, s.bearer)
-	return websocket.Upgrade(pool, request)
-}
-
-func (s *stream) write(ctx context.Context, socket *websocket.Conn) {
-	var batch protobuf.Writer
+func (s *stream) write(ctx context.Context, call grpc.ClientStream) {
 	for {
 		select {
 		case <-s.wakeUp:
@@ -296,9 +220,9 @@ func (s *stream) write(ctx context.Context, socket *websocket.Conn) {
 		if s.isShared() {
 			runtime.Gosched()
 		}
-		for s.nextBatch(&batch) {
+		for batch := s.nextBatch(); len(batch) > 0; batch = s.nextBatch() {
 			// The reader reports a broken connection, after the results and the error that have already arrived.
-			if socket.Write(batch.Data) != nil {
+			if call.SendMsg(&pb.PipelineRequest{Operations: batch}) != nil {
 				return
 			}
 		}
@@ -311,38 +235,32 @@ func (s *stream) isShared() (shared bool) {
 	return shared
 }
 
-// nextBatch encodes the next message, or returns false if there is nothing to send.
-func (s *stream) nextBatch(batch *protobuf.Writer) bool {
+// nextBatch returns the operations of the next message, or none.
+func (s *stream) nextBatch() []*pb.Operation {
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
-	batch.Data = batch.Data[:0]
+	batch := make([]*pb.Operation, 0, min(len(s.unsent), maxBatchOperations))
 	taken := 0
-	for count := 0; taken < len(s.unsent) && count < maxBatchOperations && len(batch.Data) < fullBatchBytes; taken++ {
+	for size := 0; taken < len(s.unsent) && len(batch) < maxBatchOperations && size < fullBatchBytes; taken++ {
 		if op := s.unsent[taken]; !op.finished {
-			count++
 			op.sent = true
 			op.message.TimeoutMs = toMillis(max(time.Until(op.deadline), time.Millisecond))
-			// Concatenated messages are one message with all their operations.
-			(&pb.PipelineRequest{Operations: []pb.Operation{op.message}}).Encode(batch)
+			batch = append(batch, op.message)
+			size += proto.Size(op.message)
 		}
 	}
 	s.unsent = slices.Delete(s.unsent, 0, taken)
-	return len(batch.Data) > 0
+	return batch
 }
 
-func (s *stream) read(socket *websocket.Conn) error {
-	var message pb.PipelineResponse
+// read returns the error with which the stream has ended.
+func (s *stream) read(call grpc.ClientStream) error {
 	for {
-		data, isText, err := socket.Read(maxMessageBytes)
-		if err != nil {
+		var message pb.PipelineResponse
+		if err := receiveFrom(call, &message); err != nil {
 			return err
 		}
-		if isText {
-			return s.endError(data)
-		}
-		from := protobuf.Reader{Data: data}
-		message = pb.PipelineResponse{Results: message.Results[:0]}
-		if message.Decode(&from, len(data)); from.Malformed || len(message.Results) == 0 {
+		if len(message.Results) == 0 {
 			return errors.New("a message of the stream is not one of a Fencepost node")
 		}
 		s.deliver(&message)
@@ -352,26 +270,24 @@ func (s *stream) read(socket *websocket.Conn) error {
 func (s *stream) deliver(message *pb.PipelineResponse) {
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
-	s.lastResults, s.silentSince = len(message.Results), time.Time{}
-	s.owner.proven, s.owner.pause = true, 0
-	s.owner.transport.hasStreamed.Store(true)
+	s.lastResults = len(message.Results)
 	for _, result := range message.Results {
-		if op := s.open[result.ID]; op != nil {
-			body, err := responseOf(&result, message.Header)
-			delete(s.open, op.message.ID)
+		if op := s.open[result.Id]; op != nil {
+			body, err := responseOf(result, message.Header)
+			delete(s.open, op.message.Id)
 			s.finish(op, body, err)
 		}
 	}
 }
 
-// endError returns the error with which the node ended the stream.
-func (s *stream) endError(data []byte) error {
-	failure := endOfStreamError(data)
-	if failure == nil {
-		return io.EOF
+// endError returns the error for the operations of a stream that a node or a proxy has rejected. It needs the mutex.
+func (s *stream) endError(failure *Error) *Error {
+	if failure.isUnknownMethod && s.lastResults == 0 {
+		s.owner.unaryOnly = true
+		return errNoStream
 	}
 	if failure.Code == codeUnauthenticated || failure.Code == codePermissionDenied {
-		// The token may have been replaced since the handshake.
+		// The token may have been replaced since the start of the stream.
 		failure.Retryable = failure.Retryable || s.owner.transport.wasRotated(s.bearer)
 	} else {
 		// Only a denial states the outcome of all operations. Other errors describe one message.

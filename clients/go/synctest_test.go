@@ -13,7 +13,7 @@ func TestFakeTimePassesUnderALease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, err := outside.Acquire(t.Context(), "a", Options{})
 		fails(t, err, CodeInvalidOptions, "synctest")
-		client, err := NewClient(Config{Endpoints: []string{node.URL}})
+		client, err := NewClient(Config{Endpoints: []string{node.address}})
 		must(t, err)
 		defer client.Close()
 		must(t, client.WithLease(t.Context(), "a", Options{}, func(context.Context, *Lease) error {

@@ -1,10 +1,10 @@
 package fencepost
 
 import (
-	"encoding/binary"
-	"net/http"
 	"testing"
 	"time"
+
+	"google.golang.org/grpc/codes"
 )
 
 var withGrace = Options{CrashGrace: time.Second}
@@ -12,9 +12,7 @@ var withGrace = Options{CrashGrace: time.Second}
 // confirmThen sends the first message of a lifeline.
 func confirmThen(next script) script {
 	return func(call *received) object {
-		message := encode(withDefaultHeader(object{}))
-		call.writer.Write(append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...))
-		call.writer.(http.Flusher).Flush()
+		call.send(object{})
 		return next(call)
 	}
 }
@@ -27,12 +25,30 @@ func (n *fakeNode) lifelines(t *testing.T, count int) []*received {
 
 func TestOnlyABreakMakesALifelineResumed(t *testing.T) {
 	node := newFakeNode(t)
-	node.on("Lifeline", noLeader, confirmThen(drop), noLeader, confirmThen(hang))
+	node.on("Lifeline", noLeader, confirmThen(proxyError(codes.Unavailable)), noLeader, confirmThen(hang))
 	connect(t, Config{}, node).mustAcquire(t, "a", withGrace)
 	for at, call := range node.lifelines(t, 4) {
 		equal(t, call.lifeline.Number, uint32(at+1))
 		equal(t, call.lifeline.Resumed, at >= 2)
 	}
+}
+
+func TestALifelineIsReplacedAtAGoAway(t *testing.T) {
+	first, second := newFakeNode(t), newFakeNode(t)
+	for _, node := range []*fakeNode{first, second} {
+		node.on("Lifeline", confirmThen(hang))
+	}
+	client := connect(t, Config{}, first, second)
+	lease := client.mustAcquire(t, "a", withGrace)
+	receive(t, client.lifeline.run.tried.Done())
+	if len(first.received("Lifeline")) == 0 {
+		first, second = second, first
+	}
+	// This sends GOAWAY, and returns when the client has ended its calls.
+	go first.server.GracefulStop()
+	second.await(t, "Lifeline")
+	receive(t, first.await(t, "Lifeline").context().Done())
+	equal(t, lease.State(), StateHeld)
 }
 
 func TestALifelineLastsAsLongAsItsLeases(t *testing.T) {
@@ -43,16 +59,16 @@ func TestALifelineLastsAsLongAsItsLeases(t *testing.T) {
 	held := client.mustAcquire(t, "a", withGrace)
 	must(t, client.mustAcquire(t, "b", withGrace).Release(testContext(t)))
 	first := node.await(t, "Lifeline")
-	equal(t, first.request.Context().Err(), nil)
-	equal(t, first.request.RemoteAddr != node.await(t, "Get").request.RemoteAddr, true)
+	equal(t, first.context().Err(), nil)
+	equal(t, first.connection() != node.await(t, "Get").connection(), true)
 	must(t, held.Release(testContext(t)))
-	receive(t, first.request.Context().Done())
+	receive(t, first.context().Done())
 
 	client.mustAcquire(t, "a", withGrace)
 	second := node.lifelines(t, 2)[1]
-	equal(t, second.lifeline.ID != first.lifeline.ID, true)
+	equal(t, second.lifeline.Id != first.lifeline.Id, true)
 	client.Close()
-	receive(t, second.request.Context().Done())
+	receive(t, second.context().Done())
 }
 
 func TestARenewalEndsTheJeopardyWithoutALifeline(t *testing.T) {
@@ -61,7 +77,7 @@ func TestARenewalEndsTheJeopardyWithoutALifeline(t *testing.T) {
 	client := connect(t, Config{}, node)
 	lease, plain := client.mustAcquire(t, "a", withGrace), client.mustAcquire(t, "b", Options{})
 	receive(t, client.lifeline.run.tried.Done())
-	node.CloseClientConnections()
+	node.await(t, "Lifeline").closeConnection()
 	node.lifelines(t, 3)
 	equal(t, lease.State(), StateJeopardy)
 	equal(t, plain.State(), StateHeld)

@@ -2,21 +2,14 @@ package fencepost
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
-	"log/slog"
-	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
 	"fencepost.invalid/fencepost/internal/times"
 )
-
-// maxMessageBytes leaves room for a page of 1 MiB, which JSON's names and escapes can make several times larger.
-const maxMessageBytes = 16 << 20
 
 // transport sends single attempts, on a stream if it can, and otherwise as unary calls.
 type transport struct {
@@ -33,10 +26,6 @@ type transport struct {
 	agreed    atomic.Bool
 	// onIdleStreamEnd is called when a node of a large fleet has closed a stream without open calls.
 	onIdleStreamEnd func()
-	// hasStreamed is true once a stream to any endpoint has delivered a result.
-	hasStreamed atomic.Bool
-	// warnedOfTurns is true once the client has logged that its waiters take turns.
-	warnedOfTurns atomic.Bool
 }
 
 func newTransport(s settings, now clock) *transport {
@@ -61,13 +50,11 @@ func (t *transport) attemptTimeout(ttl time.Duration) time.Duration {
 // rpc is a request with the limits of its next attempt.
 type rpc struct {
 	method  string
-	request any
+	request proto.Message
 	lane    lane
 	// timeout counts from the send. The deadline also limits the wait for a turn.
 	timeout  time.Duration
 	deadline time.Time
-	// wasHurried is true once an attempt of the call has had a shortened long poll.
-	wasHurried bool
 	// yieldsToQuota makes a full quota end the call.
 	yieldsToQuota bool
 	// tellsDeadline ends each attempt at the deadline of the context, so that a leader delays no denial beyond it.
@@ -84,12 +71,12 @@ func (r *rpc) timeLeft() time.Duration {
 
 // probe returns a read that a holder of the domain may make, and that needs no leader. Its reply may have no body.
 func probe(domain string) rpc {
-	return rpc{method: "Get", request: &pb.GetRequest{Domain: domain, Freshness: "FRESHNESS_LOCAL"}, lane: probes}
+	return rpc{method: "Get", request: &pb.GetRequest{Domain: domain, Freshness: pb.Freshness_FRESHNESS_LOCAL}, lane: probes}
 }
 
 // reply is a valid response.
 type reply[R response] struct {
-	body *R
+	body R
 	// sentAt was read just before the attempt that got this response was sent.
 	sentAt time.Duration
 	// earlierUnknown reports whether an earlier attempt of the call may have taken effect.
@@ -98,6 +85,9 @@ type reply[R response] struct {
 
 // errChooseAgain means that a better way appeared while a request waited for its turn. The request was not sent.
 var errChooseAgain = &Error{}
+
+// errNoStream means that an operation was not sent, and needs a unary call.
+var errNoStream = &Error{}
 
 // attempt sends a request once, to the best endpoint. If ctx has ended, the error says nothing about that endpoint.
 func attempt[R response](ctx context.Context, t *transport, r *rpc) (reply[R], *endpoint, *Error) {
@@ -133,195 +123,64 @@ func attemptAt[R response](ctx context.Context, t *transport, to *endpoint, r *r
 			return reply[R]{}, failure
 		}
 	}
-	if get, ok := r.request.(*pb.GetRequest); ok && r.lane == probes && t.sharesProbes() {
-		// The probe of an earlier attempt may have got the header since.
-		if t.endpoints.seenRevision() > 0 {
-			return reply[R]{}, nil
-		}
-		return reply[R]{}, t.identify(ctx, to, get.Domain, r.timeLeft())
-	}
 	if r.lane == renewals {
 		t.reportRenewal(to)
 	}
 	if !t.mayStream(r) {
 		return unary[R](ctx, t, to, r)
 	}
-	x := t.newExchange(ctx, to, r.lane)
-	result := reply[R]{sentAt: t.now()}
-	stop := x.whenOverdue(r, func() {})
-	got := to.pipeline.roundTrip(ctx, r, x.pool)
-	stop()
-	x.connected.Store(got.connected)
-	switch got.err {
-	case nil:
-		result.body, _ = got.body.(*R)
-		return result, checkHeader(x, result.body)
-	case errNoStream:
+	result, failure := pipelined[R](ctx, t, to, r)
+	if failure == errNoStream {
 		return unary[R](ctx, t, to, r)
 	}
-	return result, x.operationFailed(got.err)
+	return result, failure
 }
 
 // mayStream is false in a bubble, because the reader of a stream would keep the bubble's time from advancing.
 func (t *transport) mayStream(r *rpc) bool { return r.lane.isPipelined() && !t.inBubble }
 
-// unary sends a request on a connection of its own, once its lane has one to spare.
-func unary[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) (result reply[R], failure *Error) {
-	turns := to.unary[r.lane]
-	waited, failure := turns.enter(ctx, r)
-	if waited && r.lane == polls && !t.warnedOfTurns.Swap(true) {
-		slog.Warn("fencepost: there are more waiters than long polls, so the waiters can lose their order: "+
-			"let proxies forward WebSockets, or raise Config.MaxLongPolls", "endpoint", to.address, "limit", t.maxLongPolls)
-	}
-	if failure != nil {
-		return result, failure
-	}
-	leave := sync.OnceFunc(turns.leave)
-	defer leave()
-	switch {
-	case !waited:
-	case r.lane == probes && t.endpoints.seenRevision() > 0 && t.endpoints.isOwn(to):
-		// An earlier probe has got the header.
-		return result, nil
-	case t.endpoints.choose(r.lane) != to, t.mayStream(r) && !to.pipeline.hasFallenBack():
-		return result, errChooseAgain
-	}
-	timeout := r.timeLeft()
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, silence(timeout))
-	defer cancel()
+// pipelined sends a request as an operation of a stream.
+func pipelined[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) (reply[R], *Error) {
 	x := t.newExchange(ctx, to, r.lane)
-	// The node ends a long poll within the timeout that it is told.
-	if share := turns.pollTime(); r.lane.mayWait() && share < timeout {
-		timeout = share
-		x.hurried, r.wasHurried = !r.wasHurried, true
+	defer x.finish()
+	defer x.whenOverdue(r)()
+	result := reply[R]{sentAt: t.now()}
+	got := x.link.pipeline.roundTrip(ctx, r, x.sentBearer)
+	x.connected = got.connected
+	switch got.err {
+	case nil:
+		result.body, _ = got.body.(R)
+		return result, x.checkHeader(result.body.GetHeader())
+	case error(errNoStream):
+		return result, errNoStream
 	}
-	// The retry of an overdue attempt must not wait for its turn.
-	defer x.whenOverdue(r, leave)()
+	return result, x.failed(got.err)
+}
+
+// unary sends a request as a call of its own, once it has its turn.
+func unary[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) (result reply[R], failure *Error) {
+	if turns := to.turns[r.lane]; turns != nil {
+		waited, failure := turns.enter(ctx, r)
+		if failure != nil {
+			return result, failure
+		}
+		defer turns.leave()
+		switch {
+		case !waited:
+		case r.lane == probes && t.endpoints.seenRevision() > 0 && t.endpoints.isOwn(to):
+			// An earlier probe has got the header.
+			return result, nil
+		case t.endpoints.choose(r.lane) != to:
+			return result, errChooseAgain
+		}
+	}
+	x := t.newExchange(ctx, to, r.lane)
+	defer x.finish()
+	defer x.whenOverdue(r)()
 	result.sentAt = t.now()
-	body, failure := x.post(r.method, "application/json", encode(r.request), timeout)
-	if failure != nil {
+	result.body = result.body.ProtoReflect().New().Interface().(R)
+	if failure := x.invoke(r.method, r.request, result.body, r.timeLeft()); failure != nil {
 		return result, failure
 	}
-	defer body.Close()
-	data, err := io.ReadAll(io.LimitReader(body, maxMessageBytes))
-	if err != nil {
-		return result, x.broken(err)
-	}
-	result.body, failure = decode[R](x, data)
-	return result, failure
-}
-
-// silence is the error of a request that got no response in this time.
-type silence time.Duration
-
-func (s silence) Error() string {
-	return fmt.Sprintf("no response within %v", time.Duration(s).Round(time.Millisecond))
-}
-
-// exchange is one request with its response. It reports each result to the connection policy.
-type exchange struct {
-	*transport
-	ctx       context.Context
-	to        *endpoint
-	lane      lane
-	pool      *http.Transport
-	connected atomic.Bool
-	// hurried is true for the first shortened long poll of a call.
-	hurried bool
-	// keepsEndpoint is true for a liveness check and a lifeline, whose failures must not move other calls.
-	keepsEndpoint bool
-	// sentAt is a time of the policy.
-	sentAt time.Duration
-	// turn and generation are the endpoint's counts at the start, so that calls that fail together count once.
-	turn, generation uint32
-	sentBearer       string
-}
-
-func (t *transport) newExchange(ctx context.Context, to *endpoint, l lane) *exchange {
-	return &exchange{
-		transport:  t,
-		ctx:        ctx,
-		to:         to,
-		lane:       l,
-		sentAt:     t.endpoints.now(),
-		turn:       to.turn.Load(),
-		generation: to.generation.Load(),
-		pool:       to.poolOf(l).Load(),
-		sentBearer: t.bearerToken(),
-	}
-}
-
-// checkHeader validates and records the source of a response. The body is nil if it could not be decoded.
-func checkHeader[R response](x *exchange, body *R) *Error {
-	if body == nil || (*body).GetHeader().NodeID == "" {
-		return x.fail(unexpected("the response is not one of a Fencepost node"))
-	}
-	failure := x.endpoints.learn(x.to, (*body).GetHeader())
-	if failure == nil && !x.keepsEndpoint {
-		x.report(nil)
-	}
-	return failure
-}
-
-func (x *exchange) fail(failure *Error) *Error {
-	failure.Message = x.to.address + ": " + failure.Message
-	if failure.Code == codeUnauthenticated && x.replaceBearer() {
-		failure.Retryable = true
-	}
-	switch {
-	case x.keepsEndpoint:
-		return failure
-	case failure.Code == CodeUnexpectedAnswer && x.endpoints.seenRevision() > 0:
-		// Settings that have worked are not mistaken. A proxy responds by itself until it has loaded its routes.
-		failure.Code, failure.Retryable = CodeUnreachable, true
-	case failure.Code == CodeUnreachable:
-		x.to.turn.CompareAndSwap(x.turn, x.turn+1)
-	}
-	// A healthy node can miss a short timeout. If all waiters then reconnected, many would lose their queue positions.
-	if x.hurried && (failure.Code == "NO_LEADER" || failure.Code == codeTimedOut) {
-		return failure
-	}
-	x.report(failure)
-	return failure
-}
-
-// operationFailed reports the error of a pipelined operation.
-func (x *exchange) operationFailed(err error) *Error {
-	shared, ok := err.(*Error)
-	if !ok {
-		return x.broken(err)
-	}
-	failure := *shared
-	return x.fail(&failure)
-}
-
-// replaceBearer follows a denial, and reports whether a retry may have another bearer token.
-func (x *exchange) replaceBearer() bool {
-	if x.wasRotated(x.sentBearer) {
-		return true
-	}
-	return x.bearerCallback != nil && x.bearerCallback.replace(x.sentBearer)
-}
-
-// broken reports an error of the network, a timeout or a cancellation.
-func (x *exchange) broken(err error) *Error {
-	failure := &Error{Code: CodeUnreachable, Retryable: true, OutcomeUnknown: x.connected.Load(), cause: err}
-	if context.Cause(x.ctx) == errMoved {
-		failure.cause = errMoved
-	} else if x.ctx.Err() != nil {
-		timedOut, ok := errors.AsType[silence](context.Cause(x.ctx))
-		if !ok {
-			return failure
-		}
-		// The cause is not the context's error, which a caller would mistake for its own deadline.
-		failure.cause = timedOut
-	} else if mistake := x.diagnose(x.ctx, x.to.address, err); mistake != nil {
-		failure.cause = mistake
-		// Settings that have worked are not mistaken. The node may be in the middle of a change of its certificates.
-		if x.endpoints.seenRevision() == 0 {
-			failure.Code, failure.Retryable = CodeUnexpectedAnswer, false
-		}
-	}
-	failure.Message = failure.cause.Error()
-	return x.fail(failure)
+	return result, x.checkHeader(result.body.GetHeader())
 }

@@ -3,7 +3,6 @@ package fencepost
 import (
 	"context"
 	"crypto/tls"
-	"encoding/binary"
 	"errors"
 	"net/http"
 	"net/http/httptest"
@@ -12,9 +11,13 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
 )
@@ -23,7 +26,7 @@ func TestTheClientMovesToTheLeader(t *testing.T) {
 	nodes := []*fakeNode{newFakeNode(t), newFakeNode(t), newFakeNode(t)}
 	for at, node := range nodes {
 		node.on("Get", func(*received) object {
-			return object{"header": pb.ResponseHeader{Incarnation: "first", NodeID: "abc"[at : at+1], LeaderID: "c"}}
+			return object{"header": &pb.ResponseHeader{Incarnation: "first", NodeId: "abc"[at : at+1], LeaderId: "c"}}
 		})
 	}
 	client := connect(t, Config{}, nodes...)
@@ -34,41 +37,35 @@ func TestTheClientMovesToTheLeader(t *testing.T) {
 	})
 }
 
-func TestAFailureAbandonsTheIdleConnections(t *testing.T) {
-	for name, failure := range map[string]script{"silence": hang, "no leader": noLeader} {
+func TestAFailureReplacesTheConnection(t *testing.T) {
+	for name, failure := range map[string]script{"silence": hang, "no leader": noLeader, "a close": drop} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			node := newFakeNode(t)
-			client := connectWithTimeouts(t, Config{}, node)
-			// Concurrent calls leave several connections, as if to one node behind a load balancer.
-			node.on("Get", func(*received) object {
-				for len(node.received("Get")) < 3 {
-					time.Sleep(time.Millisecond)
-				}
-				return object{}
-			})
-			var calls sync.WaitGroup
-			for range 3 {
-				calls.Go(func() {
-					client.Get(testContext(t), "a")
-				})
-			}
-			calls.Wait()
 			node.on("Verify", failure, respondWith(`{"current": {}}`))
-			current, err := client.Verify(testContext(t), "a", 1)
+			current, err := connectWithTimeouts(t, Config{}, node).Verify(testContext(t), "a", 1)
 			must(t, err)
 			equal(t, current, true)
-			retry := node.received("Verify")[1].request.RemoteAddr
-			equal(t, slices.ContainsFunc(node.received("Get"), func(call *received) bool { return call.request.RemoteAddr == retry }), false)
+			equal(t, len(connectionsOf(node.received("Verify"))) > 1, true)
 		})
 	}
+}
+
+func TestTheCallersContextTellsTheNodeNothing(t *testing.T) {
+	node := newFakeNode(t)
+	node.on("Watch", watchStream(failWith(codePermissionDenied, "not-done")))
+	ctx := metadata.AppendToOutgoingContext(testContext(t), "authorization", "for another service")
+	_, err := observeAll(ctx, connect(t, Config{}, node).Client, "a", 0)
+	fails(t, err, codePermissionDenied)
+	equal(t, node.await(t, "Watch").header("authorization"), "")
+	equal(t, node.await(t, "Watch").timeout, 0)
 }
 
 func TestAnOlderIncarnationIsIgnored(t *testing.T) {
 	node := newFakeNode(t)
 	node.on("Acquire", func(call *received) object {
 		body := grant(call)
-		body["header"] = pb.ResponseHeader{Incarnation: "older", Revision: 99, NodeID: "n1"}
+		body["header"] = &pb.ResponseHeader{Incarnation: "older", Revision: 99, NodeId: "n1"}
 		return body
 	})
 	_, err := connect(t, Config{}, node).Acquire(testContext(t), "a", Options{})
@@ -76,7 +73,7 @@ func TestAnOlderIncarnationIsIgnored(t *testing.T) {
 }
 
 func fromOtherCluster(*received) object {
-	return object{"header": pb.ResponseHeader{Cluster: "other", Incarnation: "other", Revision: 900, NodeID: "n1"}}
+	return object{"header": &pb.ResponseHeader{Cluster: "other", Incarnation: "other", Revision: 900, NodeId: "n1"}}
 }
 
 func TestEndpointsOfTwoClustersGetNoAcquire(t *testing.T) {
@@ -95,7 +92,7 @@ func TestARunningClientIgnoresAnotherClusterAndFollowsARestore(t *testing.T) {
 			return noLeader(call)
 		}
 		body := grant(call)
-		body["header"] = pb.ResponseHeader{Cluster: "test", Incarnation: "restored", Revision: 200, NodeID: "n1"}
+		body["header"] = &pb.ResponseHeader{Cluster: "test", Incarnation: "restored", Revision: 200, NodeId: "n1"}
 		return body
 	})
 	equal(t, connect(t, Config{}, own, foreign).mustAcquire(t, "a", Options{}).Incarnation, "restored")
@@ -105,7 +102,7 @@ func TestARunningClientIgnoresAnotherClusterAndFollowsARestore(t *testing.T) {
 func TestADroppedClientIsClosedUnlessItHoldsALease(t *testing.T) {
 	node := newFakeNode(t)
 	drop := func(release bool) context.Context {
-		client, err := NewClient(Config{Endpoints: []string{node.URL}})
+		client, err := NewClient(Config{Endpoints: []string{node.address}})
 		must(t, err)
 		lease, err := client.Acquire(context.Background(), "a", Options{})
 		must(t, err)
@@ -132,27 +129,17 @@ func TestSilenceIsNotTheCallersDeadline(t *testing.T) {
 	equal(t, errors.Is(err, context.DeadlineExceeded), false)
 }
 
-func status(code int, location string) script {
-	return func(call *received) object {
-		call.writer.Header().Set("Location", location)
-		http.Error(call.writer, "a page", code)
-		return nil
-	}
-}
-
 func TestAGatewayErrorIsRetried(t *testing.T) {
 	node := newFakeNode(t)
-	node.on("Get", status(http.StatusBadGateway, ""), respondWith(`{}`))
+	node.on("Get", proxyError(codes.Unavailable), respondWith(`{}`))
 	_, err := connect(t, Config{}, node).Get(testContext(t), "a")
 	must(t, err)
 }
 
 func TestAnotherServiceIsReportedOrSkipped(t *testing.T) {
-	target := newFakeNode(t)
 	for message, respond := range map[string]script{
-		"HTTP status 404":             status(http.StatusNotFound, ""),
-		"HTTP status 307":             status(http.StatusTemporaryRedirect, target.URL+"/Get"),
-		"not one of a Fencepost node": respondWith(`{"header": {}}`),
+		"(Unimplemented): check that this is a node's clientAddress": proxyError(codes.Unimplemented),
+		"not one of a Fencepost node":                                respondWith(`{"header": {}}`),
 	} {
 		other := newFakeNode(t)
 		other.on("Get", respond)
@@ -161,16 +148,25 @@ func TestAnotherServiceIsReportedOrSkipped(t *testing.T) {
 		_, err = connect(t, Config{}, other, newFakeNode(t)).Get(testContext(t), "a")
 		must(t, err)
 	}
-	equal(t, len(target.received("Get")), 0)
 }
 
 func TestTLSSettingsAreUsed(t *testing.T) {
-	server := httptest.NewTLSServer(&fakeNode{})
-	defer server.Close()
-	roots := server.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
-	config := Config{Endpoints: []string{server.Listener.Addr().String()}, TLS: &tls.Config{RootCAs: roots}}
-	_, err := connect(t, config).Get(testContext(t), "a")
+	web := httptest.NewTLSServer(http.NotFoundHandler())
+	defer web.Close()
+	node := newFakeNode(t, grpc.Creds(credentials.NewServerTLSFromCert(&web.TLS.Certificates[0])))
+	secure := &tls.Config{RootCAs: web.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs}
+	_, err := connect(t, Config{TLS: secure}, node).Get(testContext(t), "a")
 	must(t, err)
+}
+
+func TestATLSProxyWithoutHTTP2IsExplained(t *testing.T) {
+	web := httptest.NewUnstartedServer(http.NotFoundHandler())
+	web.TLS = &tls.Config{NextProtos: []string{}}
+	web.StartTLS()
+	defer web.Close()
+	secure := &tls.Config{RootCAs: web.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs}
+	_, err := connect(t, Config{Endpoints: []string{web.URL}, TLS: secure}).Get(testContext(t), "a")
+	fails(t, err, CodeUnexpectedAnswer, "forwards HTTP/2")
 }
 
 func TestABearerTokenFileIsRotated(t *testing.T) {
@@ -185,21 +181,20 @@ func TestABearerTokenFileIsRotated(t *testing.T) {
 		_, err := client.Get(testContext(t), "a")
 		must(t, err)
 		calls := node.received("Get")
-		equal(t, calls[len(calls)-1].request.Header.Get("Authorization"), "Bearer "+step[1])
+		equal(t, calls[len(calls)-1].header("authorization"), "Bearer "+step[1])
 	}
 }
 
-// watchStream sends the messages of a watch, and then its last envelope.
-func watchStream(end string, messages ...string) script {
+// watchStream sends the messages of a watch, and then runs end, unless that is nil.
+func watchStream(end script, messages ...string) script {
 	return func(call *received) object {
-		write := func(flags byte, data []byte) {
-			call.writer.Write(append(binary.BigEndian.AppendUint32([]byte{flags}, uint32(len(data))), data...))
-		}
 		for _, message := range messages {
-			write(0, encode(withDefaultHeader(respondWith(message)(call))))
+			call.send(respondWith(message)(call))
 		}
-		write(endOfStreamFlag, []byte(end))
-		return nil
+		if end == nil {
+			return nil
+		}
+		return end(call)
 	}
 }
 
@@ -207,7 +202,7 @@ func TestObserveLeaderFollowsHandoffsAndBrokenStreams(t *testing.T) {
 	node := newFakeNode(t)
 	node.on("Get", respondWith(`{}`), respondWith(`{}`), respondWith(`{"domain": {"lease": {"domain": "a", "token": "9"}}}`))
 	node.on("Watch",
-		watchStream(`{"error": {}, "metadata": {"fencepost-reason": ["NO_LEADER"], "retry-delay-ms": ["1"]}}`,
+		watchStream(noLeader,
 			`{"progress": {}}`,
 			`{"events": {"events": [
 				{"revision": "1", "granted": {"domain": "a", "token": "1"}},
@@ -216,8 +211,8 @@ func TestObserveLeaderFollowsHandoffsAndBrokenStreams(t *testing.T) {
 				{"revision": "4", "ended": {"lease": {"domain": "a", "token": "1"}}},
 				{"revision": "4", "granted": {"domain": "a", "token": "4"}},
 				{"revision": "5", "ended": {"lease": {"domain": "a", "token": "4"}, "reason": 99}}]}}`),
-		watchStream(`{}`, `{"compacted": {}}`),
-		watchStream(`{"error": {"message": "no role"}, "metadata": {"fencepost-reason": ["PERMISSION_DENIED"]}}`))
+		watchStream(nil, `{"compacted": {}}`),
+		watchStream(failWith(codePermissionDenied, "not-done")))
 	var tokens []int64
 	var last error
 	for leader, err := range connect(t, Config{}, node).ObserveLeader(testContext(t), "a") {
@@ -230,7 +225,7 @@ func TestObserveLeaderFollowsHandoffsAndBrokenStreams(t *testing.T) {
 	if want := []int64{0, 1, 4, 0, 9}; !slices.Equal(tokens, want) {
 		t.Fatalf("got %v, want %v", tokens, want)
 	}
-	fails(t, last, "PERMISSION_DENIED", "no role")
+	fails(t, last, "PERMISSION_DENIED", "the node's message")
 	equal(t, node.await(t, "Watch").StartRevision, 101)
 }
 

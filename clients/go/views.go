@@ -5,6 +5,8 @@ import (
 	"context"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	pb "fencepost.invalid/fencepost/internal/generated"
 	"fencepost.invalid/fencepost/internal/times"
 )
@@ -36,21 +38,21 @@ type Waiter struct {
 // Get returns the state of a domain, a semaphore or a slot. The read is linearizable. An unused domain has the zero
 // state, which is not an error.
 func (c *Client) Get(ctx context.Context, domain string) (DomainInfo, error) {
-	got, err := read[pb.GetResponse](ctx, c, "Get", pb.GetRequest{Domain: domain})
+	got, err := read[*pb.GetResponse](ctx, c, "Get", &pb.GetRequest{Domain: domain})
 	if err != nil {
 		return DomainInfo{}, err
 	}
 	return domainInfoOf(got.Domain, got.Header), nil
 }
 
-func domainInfoOf(domain pb.Domain, from pb.ResponseHeader) DomainInfo {
+func domainInfoOf(domain *pb.Domain, from *pb.ResponseHeader) DomainInfo {
 	info := DomainInfo{
-		Lease:        infoOf(domain.Lease, from),
-		Left:         fromMillis(domain.LeftMs),
-		CoolDownLeft: fromMillis(domain.CoolDownLeftMs),
-		QueueLength:  int(domain.QueueLength),
+		Lease:        infoOf(domain.GetLease(), from),
+		Left:         fromMillis(domain.GetLeftMs()),
+		CoolDownLeft: fromMillis(domain.GetCoolDownLeftMs()),
+		QueueLength:  int(domain.GetQueueLength()),
 	}
-	for _, each := range domain.Waiters {
+	for _, each := range domain.GetWaiters() {
 		info.Waiters = append(info.Waiters, Waiter{
 			Holder:   each.Holder,
 			Metadata: each.Metadata,
@@ -80,9 +82,9 @@ type ListedDomain struct {
 // List reads pages of up to 1000 domains. Each read is linearizable, but the pages are not one snapshot.
 func (c *Client) List(ctx context.Context, prefix string) (Listing, error) {
 	var listing Listing
-	request := pb.ListRequest{Prefix: prefix, PageSize: 1000}
+	request := &pb.ListRequest{Prefix: prefix, PageSize: 1000}
 	for {
-		page, err := read[pb.ListResponse](ctx, c, "List", request)
+		page, err := read[*pb.ListResponse](ctx, c, "List", request)
 		if err != nil {
 			return Listing{}, err
 		}
@@ -102,14 +104,17 @@ func (c *Client) List(ctx context.Context, prefix string) (Listing, error) {
 // Verify reports whether token belongs to the domain's current lease. The read is linearizable, but it does not replace
 // a guard, because the result may be out of date by the time the caller acts on it.
 func (c *Client) Verify(ctx context.Context, domain string, token int64) (bool, error) {
-	got, err := read[pb.VerifyResponse](ctx, c, "Verify", pb.VerifyRequest{Lease: &pb.LeaseRef{Domain: domain, Token: token}})
-	return err == nil && got.Current != nil, err
+	got, err := read[*pb.VerifyResponse](ctx, c, "Verify", &pb.VerifyRequest{Lease: &pb.LeaseRef{Domain: domain, Token: token}})
+	return err == nil && got.GetCurrent() != nil, err
 }
 
-func read[R response](ctx context.Context, c *Client, method string, request any) (*R, error) {
+func read[R response](ctx context.Context, c *Client, method string, request proto.Message) (none R, _ error) {
+	if err := invalid(method, textProblems("the name", subjectOf(request))...); err != nil {
+		return none, err
+	}
 	ctx, finish, err := c.begin(ctx)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	defer finish()
 	r := rpc{method: method, request: request, lane: reads}

@@ -59,7 +59,7 @@ const PARAMETERS = {
  * @returns {string}
  */
 export function openApi({ services }) {
-  // Backups need gRPC, and a pipeline needs a WebSocket.
+  // Backups and pipelines need gRPC.
   const served = services.filter(({ name }) => name !== 'BackupService');
   const methods = served.flatMap(({ methodsArray }) => methodsArray).filter(({ requestStream }) => !requestStream);
   /** @type {Set<protobuf.Type | protobuf.Enum | null>} */

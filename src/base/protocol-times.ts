@@ -51,18 +51,19 @@ export const CROWDED_SILENCE_MS = 6_000;
 /** How long a client with several endpoints waits for a handshake in a large fleet. Each such wait doubles it. */
 export const CROWDED_HANDSHAKE_MS = 15_000;
 export const MAX_CROWDED_HANDSHAKE_MS = 60_000;
-/** The interval of a client's HTTP/2 pings. The Go client does not use gRPC. */
-export const KEEPALIVE_MS = { typescript: 20_000, python: 20_000, java: 20_000 } as const;
+/** The interval of a client's HTTP/2 pings. */
+export const KEEPALIVE_MS = { typescript: 20_000, python: 20_000, go: 20_000, java: 20_000 } as const;
 /** The timeout of such a ping. The Java client keeps the default of its gRPC library. */
-export const KEEPALIVE_TIMEOUT_MS = { typescript: 5_000, python: 5_000 } as const;
+export const KEEPALIVE_TIMEOUT_MS = { typescript: 5_000, python: 5_000, go: 5_000 } as const;
 /** A node closes an HTTP connection without a running call after this long without traffic. */
 export const NODE_HTTP_IDLE_MS = 30_000;
-/** A client closes an idle HTTP connection after this long. */
-export const HTTP_IDLE_MS = { go: 20_000 } as const;
+/** A client ends a pipeline stream that has had no operation for this long. */
+export const STREAM_IDLE_MS = { go: 20_000 } as const;
+/** A client of a large fleet closes a connection that has had no call for this long. */
+export const CROWDED_IDLE_MS = { go: 20_000 } as const;
 
 assert(CONNECTION_SILENCE_MS < FIRST_ATTEMPT_MS, 'the first attempt that times out replaces a silent connection');
 assert(2 * CROWDED_HANDSHAKE_MS <= CALL_TIMEOUT_MS, 'a call has time for a second handshake');
-assert(HTTP_IDLE_MS.go < NODE_HTTP_IDLE_MS, 'a client sends no request on a connection that its node is closing');
 
 // Large fleets
 
@@ -93,8 +94,6 @@ export const WAITER_GRACE_MS = 5_000;
  * finds an open call.
  */
 export const POLL_TIMEOUT_MS = 4_000;
-/** The time in which all unary long polls of a client get a turn, if they outnumber its connections. */
-export const POLL_ROUND_MS = { go: 3_000 } as const;
 /** The longest pause before an acquire is retried or takes a new request id. */
 export const ACQUIRE_PAUSE_MS = 200;
 /** The limit of a long wait's first call, after which the client warns of a failure. */
@@ -107,7 +106,6 @@ assert(
   POLL_TIMEOUT_MS < CROWDED_SILENCE_MS && CROWDED_SILENCE_MS < POLL_SHARE * POLL_TIMEOUT_MS + WAITER_GRACE_MS,
   'a waiter in a large fleet keeps its connection after one late poll, and its position after a dead connection',
 );
-assert(POLL_ROUND_MS.go < WAITER_GRACE_MS, 'a waiter keeps its position until its next turn');
 assert(FIRST_WARNING_MS < CALL_TIMEOUT_MS, 'a wrong endpoint is reported before the call timeout has passed');
 
 // Held leases
@@ -150,8 +148,8 @@ export const LIFELINE_SILENCE_MS = 25_000;
 export const NODE_LIFELINE_OPEN_MS = 2_000;
 /** A client opens another attempt beside one whose first message takes this long. */
 export const LIFELINE_OPEN_MS = 3_000;
-/** An attempt without a connection has sent nothing, so it may end. Python and Go limit every connection attempt. */
-export const LIFELINE_CONNECT_MS = { typescript: 10_000, java: 10_000 } as const;
+/** An attempt without a connection has sent nothing, so it may end. Python limits every connection attempt. */
+export const LIFELINE_CONNECT_MS = { typescript: 10_000, go: 10_000, java: 10_000 } as const;
 /** A client warns if a new lifeline has had no message for this long. */
 export const LIFELINE_UNCONFIRMED_MS = 10_000;
 /** Calls and closes that happened together reach the leader within this time. */

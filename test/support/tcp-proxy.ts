@@ -76,7 +76,7 @@ export class TcpProxy {
     this.#directions[direction].blocked = true;
   }
 
-  /** Blocks a direction when one of its chunks contains `text`, even with a WebSocket mask, starting with that chunk. */
+  /** Blocks a direction when one of its chunks contains `text`, starting with that chunk. */
   blockAt(direction: Direction, text: string): void {
     this.#directions[direction].blockAt = text;
   }
@@ -200,8 +200,8 @@ export class TcpProxy {
 
   #pipe(from: Socket, to: Socket, state: DirectionState): void {
     from.on('data', (bytes: Buffer) => {
-      this.hasCarried ||= this.#wanted !== undefined && contains(bytes, this.#wanted);
-      if (state.blockAt !== undefined && contains(bytes, state.blockAt)) state.blocked = true;
+      this.hasCarried ||= this.#wanted !== undefined && bytes.includes(this.#wanted);
+      if (state.blockAt !== undefined && bytes.includes(state.blockAt)) state.blocked = true;
       pump.stall(this.#stallMs?.(bytes.byteLength) ?? 0);
     });
     const pump: Pump = new Pump(
@@ -216,14 +216,6 @@ export class TcpProxy {
       if (pump.ended) this.#pumps.delete(pump);
     });
   }
-}
-
-/** A WebSocket mask repeats every four bytes, so it cancels out in the XOR of bytes at that distance. */
-function contains(chunk: Buffer, text: string): boolean {
-  const withoutMask = (bytes: Buffer): Buffer =>
-    Buffer.from(bytes.subarray(4).map((byte, at) => byte ^ bytes.readUInt8(at)));
-  // A short text would match by chance.
-  return text.length < 12 ? chunk.includes(text) : withoutMask(chunk).includes(withoutMask(Buffer.from(text)));
 }
 
 /** Carries the bytes and the end of a stream in one direction. */

@@ -18,7 +18,7 @@ import (
 type Cluster struct {
 	// IDs names the nodes: "n1", "n2" and so on.
 	IDs []string
-	// Endpoints has their API addresses, for [fencepost.Config.Endpoints].
+	// Endpoints has their gRPC addresses, for [fencepost.Config.Endpoints].
 	Endpoints []string
 
 	control *control
@@ -59,7 +59,7 @@ func start(nodes int) (*Cluster, error) {
 		control.stop()
 		return nil, err
 	}
-	return &Cluster{IDs: ready.IDs, Endpoints: ready.APIEndpoints, control: control}, nil
+	return &Cluster{IDs: ready.IDs, Endpoints: ready.Endpoints, control: control}, nil
 }
 
 // Stop kills the nodes, and deletes their data. A second call has no effect.

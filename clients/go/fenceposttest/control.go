@@ -31,7 +31,7 @@ type command struct {
 
 type response struct {
 	Error, Node       string
-	IDs, APIEndpoints []string
+	IDs, Endpoints []string
 	DueAt             time.Time
 	Lease             struct {
 		Domain, Issuer, Incarnation string

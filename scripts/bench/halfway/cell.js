@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { goCallsApi } from '../load/drivers.js';
 import { Load } from '../load/load.js';
 import { startProcess, stopProcess, until } from '../processes.js';
 import { LOCAL, openTls } from '../setting.js';
@@ -41,7 +42,7 @@ const cell = JSON.parse(process.argv[2] ?? '');
 prepareLinks();
 const setting = cell.tls ? await openTls() : LOCAL;
 const fencepost = cell.build === undefined ? undefined : new Fencepost(cell.name, cell.build);
-const cluster = await (fencepost?.start({ setting, api: true }) ??
+const cluster = await (fencepost?.start({ setting, api: goCallsApi(fencepost.root) }) ??
   (cell.name === 'etcd' ? etcd : zookeeper).start({ setting }));
 if (cell.fault === 'disk-nearly-full') await Promise.all(cluster.servers.map(moveToVolume));
 // A restart of one server at a time would leave the others waiting in their backoff.

@@ -34,6 +34,14 @@ export function goDriver(recipe, build = root) {
 }
 
 /**
+ * Whether a build's Go client calls the HTTP API, as those before 0.9.0 do.
+ * @param {string} build
+ */
+export function goCallsApi(build) {
+  return existsSync(join(build, 'clients/go/connect.go'));
+}
+
+/**
  * Compiles a program of the folder `go`, or throws an error that says what is missing.
  * @param {'load' | 'delay'} name
  */

@@ -1,7 +1,7 @@
 /** Finds the systems that the command line names. */
 import { root } from '../../prepare.js';
 import { findBuild } from '../builds.js';
-import { buildGo, goDriver, javaDriver, pythonDriver } from '../load/drivers.js';
+import { buildGo, goCallsApi, goDriver, javaDriver, pythonDriver } from '../load/drivers.js';
 import { FLEETS } from '../options.js';
 import { etcd } from './etcd.js';
 import { Fencepost } from './fencepost.js';
@@ -63,15 +63,16 @@ export async function findSystems({ systems, against, workloads, settings }) {
       const driver = await orSkip(name, () => driverOf(build.root));
       if (driver === undefined) continue;
       console.log(`${name}: ${driver.version}`);
+      const api = client === 'go' && goCallsApi(build.root);
       found.clients.push({
         name,
         driver,
         // A JVM needs the warm-up as much as the nodes do.
         ...(client !== 'java' && { primer: build.driver }),
-        start: (setup) => build.start({ ...setup, api: client === 'go' }),
+        start: (setup) => build.start({ ...setup, api }),
       });
       if (client === 'unary') continue;
-      found.fleets.push({ name, driver, start: (setup) => current.start({ ...setup, api: client === 'go' }) });
+      found.fleets.push({ name, driver, start: (setup) => current.start({ ...setup, api }) });
     }
   }
 

@@ -14,7 +14,7 @@ export async function deadHolder(session) {
   const owned = [cluster];
   try {
     await session.alternate(await buildPrograms(session.options.systems, owned), async ({ name, command }, run) => {
-      const start = () => Adapter.start(command, name === 'go' ? cluster.apiEndpoints : cluster.endpoints, {});
+      const start = () => Adapter.start(command, cluster.endpoints, {});
       const [holder, successor] = await Promise.all([start(), start()]);
       owned.unshift(holder, successor);
       const terms = { ...TERMS, domain: `${name}/${run}` };

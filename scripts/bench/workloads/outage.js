@@ -64,7 +64,7 @@ async function inFencepost(build, programs, fault) {
   try {
     const waiters = [];
     for (const { name: domain, command } of programs) {
-      const adapter = await Adapter.start(command, domain === 'go' ? cluster.apiEndpoints : cluster.endpoints, {});
+      const adapter = await Adapter.start(command, cluster.endpoints, {});
       adapters.push(adapter);
       // A client finds the leader within its first calls.
       for (let cycle = 0; cycle < 5; cycle++) await adapter.release(await adapter.hold(domain, DEFAULT_TTL_MS));

@@ -1,5 +1,5 @@
 /**
- * Tries the addresses of the HTTP API, on which Go clients and the dashboard depend. It tries only addresses that the
+ * Tries the addresses of the HTTP API, on which the dashboard depends. It tries only addresses that the
  * caller was given, because a node need not have this port, and a proxy or a container may publish it under another.
  */
 import { connect } from 'node:net';
@@ -26,7 +26,7 @@ export const API_ENDPOINTS_OPTION: OptionSpec = {
   about: `addresses of the HTTP API to test; each one that accepts no connection causes a warning. Unless you give --endpoints, the default is ${VARIABLE}, or else the addresses in the folder ${FOLDER_VARIABLE}`,
 };
 
-/** Reads {@link API_ENDPOINTS_OPTION}. Only the flag is validated, because the other sources are meant for Go clients. */
+/** Reads {@link API_ENDPOINTS_OPTION}. Only the flag is validated, because the other sources are meant for other programs. */
 export function readApiEndpoints(input: Input, io: Io): readonly string[] {
   const { flag } = API_ENDPOINTS_OPTION;
   const typed = input.text(flag);
@@ -53,7 +53,7 @@ export async function apiPortWarnings(addresses: readonly string[]): Promise<str
     addresses.map(async (address) => {
       const failure = await connectFailure(address);
       if (failure === undefined) return [];
-      return `the HTTP API at ${address}, which Go clients and the dashboard need, is unreachable from this host (${failure}); check the node's apiAddress and the firewall`;
+      return `the HTTP API at ${address}, which the dashboard needs, is unreachable from this host (${failure}); check the node's apiAddress and the firewall`;
     }),
   );
   return warnings.flat();

@@ -6,29 +6,43 @@ import { type Rejection, statusOf } from '../admission/call.js';
 import { type ConnectError, connectError } from './errors.js';
 
 /** A chunk can have one byte, but takes this much heap and a callback. */
-export const CHUNK_OVERHEAD_BYTES = 512;
+const CHUNK_OVERHEAD_BYTES = 512;
 /** The limit on the chunks of one request. A body of 1 MiB needs far fewer. */
-export const MAX_CHUNKS = 4_096;
+const MAX_CHUNKS = 4_096;
 
 /** A connection of the API port. */
 export interface ApiConnection extends Connection {
   /** The remote address and port. */
   readonly peer: string;
   readonly exchanges: Set<Exchange>;
-  /** Whether the connection has become a WebSocket. */
-  upgraded: boolean;
   /** Whether the connection closes after its last response. */
   draining: boolean;
 }
 
-/** The sender of a request. */
-export class HttpCaller {
+/** An open request. */
+export class Exchange {
   readonly request: IncomingMessage;
   readonly peer: string;
+  readonly response: ServerResponse;
+  readonly account: CallAccount;
+  /** The JSON names that errors use in place of the names of the `.proto` files. */
+  fieldNames: ReadonlyMap<string, string> | undefined;
+  readonly #connection: ApiConnection;
+  readonly #listeners: (() => void)[] = [];
+  /** The body until it is taken. Only this field refers to it, so a closed exchange keeps none. */
+  #chunks: Buffer[] = [];
 
-  constructor(request: IncomingMessage, { peer }: ApiConnection) {
+  constructor(request: IncomingMessage, response: ServerResponse, connection: ApiConnection) {
     this.request = request;
-    this.peer = peer;
+    this.peer = connection.peer;
+    this.response = response;
+    this.#connection = connection;
+    this.account = connection.openCall();
+    // This also bounds the body of a rejected request, which is read and dropped so that the response can arrive.
+    let chunks = 0;
+    request.on('data', () => {
+      if (++chunks === MAX_CHUNKS) connection.shed();
+    });
   }
 
   get certificate(): PeerCertificate | undefined {
@@ -40,30 +54,6 @@ export class HttpCaller {
 
   get authorization(): string | undefined {
     return this.request.headersDistinct['authorization']?.[0];
-  }
-}
-
-/** An open request. */
-export class Exchange extends HttpCaller {
-  readonly response: ServerResponse;
-  readonly account: CallAccount;
-  /** The JSON names that errors use in place of the names of the `.proto` files. */
-  fieldNames: ReadonlyMap<string, string> | undefined;
-  readonly #connection: ApiConnection;
-  readonly #listeners: (() => void)[] = [];
-  /** The body until it is taken. Only this field refers to it, so a closed exchange keeps none. */
-  #chunks: Buffer[] = [];
-
-  constructor(request: IncomingMessage, response: ServerResponse, connection: ApiConnection) {
-    super(request, connection);
-    this.response = response;
-    this.#connection = connection;
-    this.account = connection.openCall();
-    // This also bounds the body of a rejected request, which is read and dropped so that the response can arrive.
-    let chunks = 0;
-    request.on('data', () => {
-      if (++chunks === MAX_CHUNKS) connection.shed();
-    });
   }
 
   /** Whether the response has been sent, or the connection has gone. */

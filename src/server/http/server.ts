@@ -1,11 +1,11 @@
-/** The API port: RPCs over the Connect protocol or a WebSocket, and the dashboard's pages. It speaks HTTP/1.1. */
+/** The API port: RPCs over the Connect protocol, and the dashboard's pages. It speaks HTTP/1.1. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { failure } from '../../base/errors.js';
 import { NODE_HTTP_IDLE_MS } from '../../base/protocol-times.js';
 import type { Connection } from '../admission/account.js';
 import type { Admission } from '../admission/admission.js';
-import { type DuplexMethod, type Method, UNEXPECTED } from '../admission/call.js';
+import { type Method, UNEXPECTED } from '../admission/call.js';
 import type { Port } from '../listener.js';
 import { invalid, unimplemented } from './errors.js';
 import { type ApiConnection, Exchange } from './exchange.js';
@@ -13,7 +13,6 @@ import { hostProblem, originProblem } from './origin.js';
 import { type ApiPage, healthPage, OPENAPI_PAGE, servePage } from './pages.js';
 import { Rpc } from './rpc.js';
 import { closeVanished, VANISHED_CHECK_MS } from './vanished.js';
-import { serveWebSocket } from './websocket.js';
 
 /** A client may send requests without reading the responses, and each of them would keep a response in memory. */
 const MAX_OPEN_REQUESTS = 16;
@@ -35,30 +34,24 @@ export class ApiServer implements Port {
   readonly #options: ApiOptions;
   readonly #admission: Admission;
   readonly #rpcs = new Map<string, Rpc>();
-  readonly #duplexes = new Map<string | undefined, DuplexMethod>();
   readonly #pages: ApiOptions['pages'];
   readonly #vanishedCheck: NodeJS.Timeout;
   readonly #connections = new Map<Socket, ApiConnection>();
-  readonly #http = createServer({
-    keepAliveTimeout: NODE_HTTP_IDLE_MS,
-    // Java's HTTP client sends an Upgrade header for HTTP/2 with ordinary calls.
-    shouldUpgradeCallback: (request) => this.#duplexOf(request) !== undefined,
-  });
+  readonly #http = createServer({ keepAliveTimeout: NODE_HTTP_IDLE_MS });
 
   /** `serving` returns the node's health. */
   constructor(methods: readonly Method[], admission: Admission, options: ApiOptions, serving: () => boolean) {
     this.#options = options;
     this.#admission = admission;
-    for (const method of methods) {
-      if (method.kind === 'bidi') this.#duplexes.set(method.codec.path, method);
-      else this.#rpcs.set(method.codec.path, new Rpc(method, admission));
-    }
+    // An HTTP/1.1 request cannot stream both ways through a proxy.
+    for (const method of methods)
+      if (method.kind !== 'bidi') this.#rpcs.set(method.codec.path, new Rpc(method, admission));
     this.#pages = new Map(options.pages).set('/health', healthPage(serving)).set('/openapi.json', OPENAPI_PAGE);
-    this.#http.on('request', this.#open.bind(this)).on('upgrade', this.#upgrade.bind(this));
+    this.#http.on('request', this.#open.bind(this));
     this.#http.timeout = NODE_HTTP_IDLE_MS;
     this.#vanishedCheck = setInterval(() => {
       const sending = [...this.#connections.values()].filter(
-        ({ exchanges, upgraded }) => upgraded || [...exchanges].some(({ response }) => response.headersSent),
+        ({ exchanges }) => [...exchanges].some(({ response }) => response.headersSent),
       );
       closeVanished(sending.map(({ tcp }) => tcp)).catch(admission.report);
     }, VANISHED_CHECK_MS).unref();
@@ -75,7 +68,7 @@ export class ApiServer implements Port {
     tcp.setKeepAlive(true, VANISHED_CHECK_MS);
     const exchanges = new Set<Exchange>();
     const peer = `${tcp.remoteAddress ?? 'unknown'}:${tcp.remotePort ?? 0}`;
-    const accepted = { ...connection, peer, exchanges, upgraded: false, draining: false };
+    const accepted = { ...connection, peer, exchanges, draining: false };
     this.#connections.set(socket, accepted);
     connection.onDismissal(() => {
       closeWhenIdle(socket, accepted);
@@ -86,31 +79,6 @@ export class ApiServer implements Port {
       for (const exchange of exchanges) exchange.close();
     });
     this.#http.emit('connection', socket);
-  }
-
-  /** Returns the method for which `request` may open a WebSocket. Any other request gets an ordinary response. */
-  #duplexOf(request: IncomingMessage): DuplexMethod | undefined {
-    if (request.method !== 'GET' || request.headers.upgrade?.toLowerCase() !== 'websocket') return undefined;
-    // Browsers open a WebSocket to any site without a preflight.
-    const problem = hostProblem(request, this.#options.hosts) ?? originProblem(request, this.#options.hosts);
-    return problem === undefined ? this.#duplexes.get(request.url) : undefined;
-  }
-
-  #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
-    const connection = this.#connections.get(socket);
-    const method = this.#duplexOf(request);
-    // The response to an earlier request would land among the frames.
-    if (method === undefined || connection?.exchanges.size !== 0 || connection.tcp.destroyed) {
-      socket.destroy();
-      return;
-    }
-    connection.upgraded = true;
-    try {
-      serveWebSocket(method, request, head, connection);
-    } catch (error) {
-      this.#admission.report(error);
-      socket.destroy();
-    }
   }
 
   #open(request: IncomingMessage, response: ServerResponse): void {
@@ -152,7 +120,7 @@ export class ApiServer implements Port {
       return;
     }
     if (target === undefined) {
-      const details = `${JSON.stringify(path)} is not served here; the methods are ${[...this.#rpcs.keys()].join(', ')}, and Pipeline on a WebSocket`;
+      const details = `${JSON.stringify(path)} is not served here; the methods are ${[...this.#rpcs.keys()].join(', ')}`;
       exchange.fail(unimplemented(details), 404);
       return;
     }
@@ -166,8 +134,7 @@ export class ApiServer implements Port {
   }
 }
 
-/** A WebSocket closes by itself when its call ends. */
 function closeWhenIdle(socket: Socket, connection: ApiConnection): void {
   connection.draining = true;
-  if (connection.exchanges.size === 0 && !connection.upgraded) socket.destroySoon();
+  if (connection.exchanges.size === 0) socket.destroySoon();
 }

@@ -25,27 +25,21 @@ describe('the log of a local cluster', () => {
   });
 });
 
-describe('the variables for a local cluster', () => {
-  const nodes = (clientBase: number, apiBase: number): { clientAddress: string; apiAddress: string }[] =>
-    [1, 2, 3].map((n) => ({ clientAddress: `127.0.0.1:${clientBase + n}`, apiAddress: `127.0.0.1:${apiBase + n}` }));
+describe('the variable for a local cluster', () => {
+  const nodes = (base: number) => [1, 2, 3].map((n) => ({ clientAddress: `127.0.0.1:${base + n}` }));
 
-  it('are not mentioned on the usual ports', () => {
-    expect(variablesAdvice(nodes(7100, 7400), 'linux')).toBe('');
+  it('is not mentioned on the usual ports', () => {
+    expect(variablesAdvice(nodes(7100), 'linux')).toBe('');
   });
 
-  it.each([
-    [9100, 7400],
-    [7100, 9400],
-  ])('are both printed for the ports after %i and %i', (clientBase, apiBase) => {
-    const advice = variablesAdvice(nodes(clientBase, apiBase), 'linux');
-    expect(advice).toContain(`  export FENCEPOST_ENDPOINTS=127.0.0.1:${clientBase + 1},`);
-    expect(advice).toContain(`  export FENCEPOST_API_ENDPOINTS=127.0.0.1:${apiBase + 1},`);
+  it('is printed for other ports', () => {
+    const advice = variablesAdvice(nodes(9100), 'linux');
+    expect(advice).toContain('  export FENCEPOST_ENDPOINTS=127.0.0.1:9101,');
     expect(advice).toContain('reaches whatever listens on the usual ports');
   });
 
-  it('use the syntax of PowerShell on Windows, and omit a disabled API', () => {
-    const advice = variablesAdvice([{ clientAddress: '127.0.0.1:9101', apiAddress: 'none' }], 'win32');
+  it('uses the syntax of PowerShell on Windows', () => {
+    const advice = variablesAdvice([{ clientAddress: '127.0.0.1:9101' }], 'win32');
     expect(advice).toContain("$env:FENCEPOST_ENDPOINTS='127.0.0.1:9101'");
-    expect(advice).not.toContain('API_ENDPOINTS');
   });
 });

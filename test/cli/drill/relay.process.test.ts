@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import type { Server } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { WebSocket } from 'ws';
 import { History } from '../../../src/cli/drill/history.js';
 import { Holdings } from '../../../src/cli/drill/holdings.js';
 import { grpcRelay } from '../../../src/cli/drill/relay/grpc.js';
@@ -11,7 +10,6 @@ import { httpRelay } from '../../../src/cli/drill/relay/http.js';
 import { Workload } from '../../../src/cli/drill/workload.js';
 import { connect } from '../../../src/client/index.js';
 import { freeAddress, freePort } from '../../../src/testing/processes/ports.js';
-import { decode, encode } from '../../../src/wire/codec/message.js';
 import { LeaseService } from '../../../src/wire/generated/v1.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
 import { until } from '../../support/until.js';
@@ -68,31 +66,17 @@ it('JSON, with a malformed and a compressed request', async () => {
   expect(held()).toEqual([]);
 });
 
-it('a WebSocket, whose responses can be held back', async () => {
-  const { address, held, holdings } = await relayed(httpRelay, apiAddress);
-  const { path, request, response } = LeaseService.pipeline;
-  const socket = new WebSocket(`ws://${address}${path}`);
-  onTestFinished(() => {
-    socket.terminate();
-  });
-  const tokens: bigint[] = [];
-  socket.on('message', (bytes: Buffer) => {
-    for (const { acquire } of decode(response, bytes).results) tokens.push(BigInt(acquire?.granted?.token ?? 0));
-  });
-  await once(socket, 'open');
+it('gRPC, whose responses can be held back', async () => {
+  const { address, held, holdings } = await relayed(grpcRelay, clientAddress);
+  await using client = connect({ endpoints: [address] });
+  await (await client.acquire('warm-up')).release();
   holdings.delayResponses();
-  socket.send(
-    encode(request, {
-      operations: [{ id: 1, timeoutMs: 30_000, acquire: { domain: 'socket', holder: 'h', ttlMs: 60_000 } }],
-    }),
-  );
+  let token: bigint | undefined;
+  const acquired = client.acquire('delayed').then((lease) => (token = lease.token));
   await until('the grant at the relay', () => held().length > 0);
-  socket.ping();
-  await once(socket, 'pong');
-  expect(tokens).toEqual([]);
+  expect(token).toBeUndefined();
   holdings.passResponses();
-  await until('the grant at the worker', () => tokens.length > 0);
-  expect(tokens).toEqual(held());
+  expect([await acquired]).toEqual(held());
 });
 
 it('a dead node is unreachable through its relays', async () => {

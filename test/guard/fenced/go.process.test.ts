@@ -13,7 +13,6 @@ import { guardSuite } from './suite.js';
 
 guardSuite({
   ...PROGRAMS.go,
-  port: 'apiAddress',
   libraries: {
     postgres: ['pgx', 'gorm', 'lib/pq', 'pgx/stdlib', 'pgx/simple'],
     mysql: ['go-sql-driver', 'gorm'],
@@ -36,7 +35,7 @@ it.skipIf(goMissing ?? REDIS.missing)('guards a Redis Cluster while a slot moves
   await using cluster = await RedisCluster.start(REDIS);
   const { port } = (await cluster.ownerOf('stock')).server;
   const variables = { GUARD_LIBRARY: 'go-redis cluster', GUARD_URL: `redis://127.0.0.1:${port}` };
-  await using adapter = await Adapter.start([program.path], [nodes.node().apiAddress], variables);
+  await using adapter = await Adapter.start([program.path], [nodes.node().clientAddress], variables);
   await using connection = await IOREDIS.connect(port);
   await features.redis(adapter, connection, 'stock');
 

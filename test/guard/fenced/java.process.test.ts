@@ -3,7 +3,6 @@ import { guardSuite } from './suite.js';
 
 guardSuite({
   ...PROGRAMS.java,
-  port: 'clientAddress',
   libraries: {
     postgres: ['jdbc', 'spring-data-jpa', 'spring-jdbc'],
     mysql: ['jdbc', 'spring-data-jpa', 'spring-jdbc'],

@@ -6,7 +6,6 @@ const OTHER_FORMS = ['sqlalchemy-async', 'sqlalchemy-core', 'sqlalchemy-core-asy
 
 guardSuite({
   ...PROGRAMS.python,
-  port: 'clientAddress',
   libraries: {
     postgres: ['psycopg', 'asyncpg', ...ORMS, 'psycopg-async', 'psycopg2', ...OTHER_FORMS],
     mysql: ['pymysql', ...ORMS, ...OTHER_FORMS],

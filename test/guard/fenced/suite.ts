@@ -23,7 +23,6 @@ type Server = (typeof SERVERS)[number];
 const BUILD_LIMIT_MS = 900_000;
 
 export interface Language extends Program {
-  readonly port: 'clientAddress' | 'apiAddress';
   /** The values of `GUARD_LIBRARY`. The gate has only the first library of a database, which also runs the migration. */
   readonly libraries: Readonly<Record<Dialect | 'redis', readonly string[]>>;
   /** The round trips of each library on PostgreSQL. */
@@ -52,7 +51,7 @@ function librariesOn(server: Server, servers: readonly Server[], libraries: read
 }
 
 export function guardSuite(
-  { missing, build, port, libraries, roundTrips, mysqlWriter, outboxErrors = false }: Language,
+  { missing, build, libraries, roundTrips, mysqlWriter, outboxErrors = false }: Language,
   servers = SERVERS,
 ): void {
   // The scenarios mostly wait for a limit.
@@ -64,7 +63,7 @@ export function guardSuite(
     const start = (library: string, url: string): Promise<Adapter> =>
       Adapter.start(
         program.command,
-        cluster.nodes.map((node) => node[port]),
+        cluster.endpoints,
         { GUARD_LIBRARY: library, GUARD_URL: url },
       );
 

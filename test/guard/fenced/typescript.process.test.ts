@@ -5,7 +5,6 @@ const ORMS = ['kysely', 'drizzle', 'knex', 'typeorm', 'sequelize'];
 
 guardSuite({
   ...PROGRAMS.typescript,
-  port: 'clientAddress',
   libraries: { postgres: ['pg', ...ORMS], mysql: ['mysql2', ...ORMS], redis: ['ioredis'] },
   roundTrips: {
     pg: { fenced: 3, write: 1, raisesEarly: true },

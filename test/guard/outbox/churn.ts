@@ -18,9 +18,9 @@ export async function startClients(
   { endpoints, variables }: Route,
   go: { race: boolean },
 ): Promise<Record<string, Adapter>> {
-  const start = async (command: string[], addresses = endpoints.clientAddress) => {
+  const start = async (command: string[]) => {
     const client = endWithTest(
-      await Adapter.start(command, addresses, { ...variables, PYTHONPATH: join(PACKAGE, 'src') }),
+      await Adapter.start(command, endpoints, { ...variables, PYTHONPATH: join(PACKAGE, 'src') }),
     );
     client.send('group', { name: 'workers', shards: 10, ttlMs: TTL_MS });
     await client.send('watch', { prefix: 'churn/' }).result();
@@ -35,7 +35,7 @@ export async function startClients(
     ]),
     Python: await start(python),
     asyncio: await start([...python, 'asyncio']),
-    Go: await start([endWithTest(await buildAdapter(go)).path], endpoints.apiAddress),
+    Go: await start([endWithTest(await buildAdapter(go)).path]),
     Java: await start(await javaAdapter()),
   };
 }

@@ -50,25 +50,24 @@ export class Producers {
   static async start(route: Route, go = { race: true }): Promise<Producers> {
     await route.pool.query(`create table batches (id integer primary key, position bigint generated always as identity);
       grant insert on batches to app`);
-    const start = async (GUARD_LIBRARY: string, port: 'clientAddress' | 'apiAddress', ...command: string[]) => {
+    const start = async (GUARD_LIBRARY: string, ...command: string[]) => {
       const variables = {
         ...route.variables,
         GUARD_LIBRARY,
         GUARD_URL: route.url('app'),
         PYTHONPATH: join(PACKAGE, 'src'),
       };
-      return endWithTest(await Adapter.start(command, route.endpoints[port], variables));
+      return endWithTest(await Adapter.start(command, route.endpoints, variables));
     };
     return new Producers(route, [
       await start(
         'pg',
-        'clientAddress',
         process.execPath,
         join(import.meta.dirname, '../fenced/typescript-adapter.mjs'),
       ),
-      await start('psycopg', 'clientAddress', await pythonWith(), '-B', join(PACKAGE, 'tests/guard_adapter.py')),
-      await start('pgx', 'apiAddress', endWithTest(await buildGuardAdapter(go)).path),
-      await start('jdbc', 'clientAddress', ...(await javaGuardAdapter())),
+      await start('psycopg', await pythonWith(), '-B', join(PACKAGE, 'tests/guard_adapter.py')),
+      await start('pgx', endWithTest(await buildGuardAdapter(go)).path),
+      await start('jdbc', ...(await javaGuardAdapter())),
     ]);
   }
 

@@ -31,14 +31,12 @@ export async function startRoute(context: TestContext, nodes: number, { config =
   const environment = Object.fromEntries(Array.from({ length: nodes }, (_, at) => [`n${at + 1}`, variables]));
   const cluster = endWithTest(await ProcessCluster.started({ nodes, config, environment }));
   const proxies: TcpProxy[] = [];
-  const endpoints = { clientAddress: [] as string[], apiAddress: [] as string[] };
-  for (const node of cluster.nodes)
-    for (const port of ['clientAddress', 'apiAddress'] as const) {
-      const proxy = await TcpProxy.start(Number(node[port].split(':')[1]));
-      context.onTestFinished(() => proxy.close());
-      proxies.push(proxy);
-      endpoints[port].push(proxy.address);
-    }
+  for (const { clientAddress } of cluster.nodes) {
+    const proxy = await TcpProxy.start(Number(clientAddress.split(':')[1]));
+    context.onTestFinished(() => proxy.close());
+    proxies.push(proxy);
+  }
+  const endpoints = proxies.map((proxy) => proxy.address);
   const pool = newPool({ ...database.connection, port: address.port });
   context.onTestFinished(() => pool.end());
   await pool.query('create role app login');
@@ -46,7 +44,7 @@ export async function startRoute(context: TestContext, nodes: number, { config =
   const [port, file] = [await freePort(), join(temporaryFolder(), 'received')];
   writeFileSync(file, '');
   const [receiverUrl, secret] = [`http://127.0.0.1:${port}`, `whsec_${randomBytes(32).toString('base64')}`];
-  const env = { ...ENVIRONMENT, FENCEPOST_ENDPOINTS: endpoints.clientAddress.join(), FENCEPOST_WEBHOOK_SECRET: secret };
+  const env = { ...ENVIRONMENT, FENCEPOST_ENDPOINTS: endpoints.join(), FENCEPOST_WEBHOOK_SECRET: secret };
   const receiver = confined(process.execPath, [join(import.meta.dirname, 'receiver.mjs'), String(port), file]);
   const run = ['outbox', 'run', 'pay', '--at', url('app'), '--post', receiverUrl, '--ttl-ms', String(TTL_MS)];
   return {

@@ -142,3 +142,9 @@ it('names the setting if its port is in use', async () => {
   const address = `127.0.0.1:${await takenPort()}`;
   await expect(withApi(await serve(), { address })).rejects.toThrow(/API listener: \S+ is in use.*change apiAddress/);
 });
+
+it('serves a call that offers an upgrade to HTTP/2, as the client of Java does', async () => {
+  const { url } = await withApi(await serve(ANSWERING));
+  const { json } = await post(url + STATUS, {}, { ...JSON_TYPE, connection: 'Upgrade', upgrade: 'h2c' });
+  expect(json).toMatchObject({ nodeId: 'n1' });
+});

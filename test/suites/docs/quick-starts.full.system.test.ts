@@ -18,8 +18,7 @@ const STEP = /(?:Save this as `(.+)`:\n\n)?^```(?!text)\w+\n([^]*?)^```$/gm;
 /** Replaces `fencepost dev &`, which would take the default ports. */
 const DEV_ON_FREE_PORTS = String.raw`coproc fencepost dev --control --nodes 1
 read -r ready <&"$COPROC"
-export FENCEPOST_ENDPOINTS=$(grep -oP '"endpoints":\["\K[^"]+' <<<"$ready")
-export FENCEPOST_API_ENDPOINTS=$(grep -oP '"apiEndpoints":\["\K[^"]+' <<<"$ready")`;
+export FENCEPOST_ENDPOINTS=$(grep -oP '"endpoints":\["\K[^"]+' <<<"$ready")`;
 const TESTS = readPlace('docs/test-your-application.md # A cluster in your tests');
 const GO_TEST_HEAD = `package main
 import ("context"; "errors"; "testing"; "fencepost.invalid/fencepost"; "fencepost.invalid/fencepost/fenceposttest")

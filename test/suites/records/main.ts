@@ -8,6 +8,7 @@ type Drafter = (acceptsTraces: boolean) => Promise<readonly Finding[]>;
 const RECORDS: Readonly<Record<string, Drafter>> = {
   docstrings: async () => (await import('./docstrings.js')).undocumentedExports(),
   messages: async () => (await import('./python-messages.js')).draftPythonMessages(),
+  'go-messages': async () => (await import('./go-messages.js')).draftGoMessages(),
   commands: async () => [await (await import('../docs/references/commands.js')).draftCommands()],
   settings: async () => (await import('../docs/references/settings.js')).draftSettings(),
   errors: async () => [await (await import('../docs/references/errors.js')).draftErrors()],

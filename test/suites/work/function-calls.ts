@@ -1,13 +1,13 @@
-/** Counts the function calls of a real node, from its WebSocket to its disk. `counter.mjs` stops the node's clocks. */
+/** Counts the function calls of a real node, from its gRPC stream to its disk. `counter.mjs` stops the node's clocks. */
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { WebSocket } from 'ws';
+import { Client, type ClientDuplexStream, credentials } from '@grpc/grpc-js';
 import { freeAddress } from '../../../src/testing/processes/ports.js';
 import { encode } from '../../../src/wire/codec/message.js';
 import { PipelineRequest } from '../../../src/wire/generated/v1.js';
-import { readResults } from '../../../src/wire/public/pipeline.js';
+import { PIPELINE_METHOD, readResults } from '../../../src/wire/public/pipeline.js';
 import { newRequestId } from '../../replica/helpers.js';
 import { Child } from '../../support/processes/child.js';
 
@@ -56,7 +56,8 @@ export async function countFunctionCalls(): Promise<{ counts: Counts; byFunction
 class CountedNode implements AsyncDisposable {
   readonly #home: string;
   readonly #child: Child;
-  #socket: WebSocket | undefined;
+  #client: Client | undefined;
+  #stream: ClientDuplexStream<Buffer, Buffer> | undefined;
   #lastId = 0;
 
   private constructor(home: string) {
@@ -72,12 +73,12 @@ class CountedNode implements AsyncDisposable {
   static async start(): Promise<CountedNode> {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-work-'));
     const self = { nodeId: 'n1', peerAddress: await freeAddress() };
-    const listeners = { clientAddress: await freeAddress(), apiAddress: await freeAddress(), httpAddress: 'none' };
+    const listeners = { clientAddress: await freeAddress(), httpAddress: 'none' };
     const cluster = { cluster: 'work', members: [self], dataDir: join(home, 'data') };
     await writeFile(join(home, 'node.json'), JSON.stringify({ ...self, ...listeners, ...cluster, ...SLOW_TICKS }));
     const node = new CountedNode(home);
     try {
-      await node.#connect(listeners.apiAddress);
+      await node.#connect(listeners.clientAddress);
     } catch (error) {
       await node[Symbol.asyncDispose]();
       throw error;
@@ -91,8 +92,11 @@ class CountedNode implements AsyncDisposable {
       await this.#ask('second');
       return this.#child.output.includes('raising the cluster version');
     });
-    this.#socket = new WebSocket(`ws://${address}/fencepost.v1.LeaseService/Pipeline`);
-    await once(this.#socket, 'open');
+    const unchanged = (bytes: Buffer): Buffer => bytes;
+    this.#client = new Client(address, credentials.createInsecure(), { 'grpc.enable_http_proxy': 0 });
+    this.#stream = this.#client.makeBidiStreamRequest(PIPELINE_METHOD.path, unchanged, unchanged);
+    // Only the end of the test ends the stream. After any other error, the results do not arrive.
+    this.#stream.on('error', () => undefined);
   }
 
   async run({ width, rounds, seconds }: Load): Promise<void> {
@@ -115,12 +119,12 @@ class CountedNode implements AsyncDisposable {
   async #send(operations: readonly object[]): Promise<Result[]> {
     const results: Result[] = [];
     const collect = (data: Buffer) => results.push(...readResults(data).results);
-    this.#socket?.on('message', collect);
-    this.#socket?.send(
+    this.#stream?.on('data', collect);
+    this.#stream?.write(
       encode(PipelineRequest, { operations: operations.map((each) => ({ id: ++this.#lastId, ...each })) }),
     );
     await this.#child.until('the results', () => results.length === operations.length, { everyMs: 1 });
-    this.#socket?.off('message', collect);
+    this.#stream?.off('data', collect);
     return results;
   }
 
@@ -138,7 +142,8 @@ class CountedNode implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#socket?.terminate();
+    this.#stream?.cancel();
+    this.#client?.close();
     await this.#child.kill();
     await rm(this.#home, { recursive: true });
   }

@@ -1,23 +1,14 @@
-/** Relays a worker's calls of the HTTP API to one node, including Pipeline on a WebSocket. */
+/** Relays a worker's calls of the HTTP API to one node. */
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import type { Server } from 'node:net';
-import type { Duplex } from 'node:stream';
-import { WebSocket, WebSocketServer } from 'ws';
 import { type Listener, type Message, tapOf } from './tap.js';
-
-const handshakes = new WebSocketServer({ noServer: true, clientTracking: false });
 
 /** A failed connection to the node ends the worker's, which is how the worker learns of a killed node. */
 export function httpRelay(endpoint: string, listener: Listener): Server {
-  const isWebSocket = ({ headers }: IncomingMessage): boolean => headers.upgrade?.toLowerCase() === 'websocket';
   // A paused worker must not find its connections timed out.
-  return createServer({ shouldUpgradeCallback: isWebSocket, keepAliveTimeout: 0, requestTimeout: 0 })
-    .on('request', (asked, response) => {
-      forwardCall(asked, response, endpoint, listener);
-    })
-    .on('upgrade', (asked, socket, head) => {
-      forwardWebSocket(asked, socket, head, endpoint, listener);
-    });
+  return createServer({ keepAliveTimeout: 0, requestTimeout: 0 }, (asked, response) => {
+    forwardCall(asked, response, endpoint, listener);
+  });
 }
 
 function forwardCall(asked: IncomingMessage, worker: ServerResponse, endpoint: string, listener: Listener): void {
@@ -54,39 +45,6 @@ function readBody(message: IncomingMessage, take: (message: Message) => void): v
   message.on('data', (chunk: Buffer) => chunks.push(chunk));
   message.on('end', () => {
     take({ bytes: Buffer.concat(chunks), json: /json/i.test(type), compressed: encoding === 'gzip' });
-  });
-}
-
-function forwardWebSocket(
-  asked: IncomingMessage,
-  socket: Duplex,
-  head: Buffer,
-  endpoint: string,
-  listener: Listener,
-): void {
-  const tap = tapOf(pathOf(asked), listener);
-  const node = new WebSocket(Object.assign(new URL(`ws://${endpoint}`), { pathname: pathOf(asked) }));
-  for (const side of [socket, node]) side.on('error', () => socket.destroy());
-  socket.on('close', () => {
-    node.terminate();
-  });
-  node.on('open', () => {
-    handshakes.handleUpgrade(asked, socket, head, (worker) => {
-      worker.on('error', () => socket.destroy());
-      worker.on('message', (bytes: Buffer, binary) => {
-        if (binary) tap?.request({ bytes });
-        node.send(bytes, { binary });
-      });
-      node.on('message', (bytes: Buffer, binary) => {
-        if (binary) tap?.response({ bytes });
-        listener.deliver(() => {
-          worker.send(bytes, { binary });
-        });
-      });
-      node.on('close', () => {
-        listener.deliver(() => socket.end());
-      });
-    });
   });
 }
 

@@ -32,7 +32,6 @@ guardSuite(
       const program = await buildGuardAdapterWith(TRACERS, INSTRUMENT);
       return { ...program, command: [program.path] };
     },
-    port: 'apiAddress',
     libraries: { postgres: ['pgx', 'gorm', 'lib/pq'], mysql: ['go-sql-driver', 'gorm'], redis: ['go-redis'] },
     // A wrapped driver may prepare each transaction, so its raise gets one of its own.
     roundTrips: {

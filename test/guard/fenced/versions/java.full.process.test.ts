@@ -32,7 +32,6 @@ describe.skipIf(javaMissing)('the instrumented libraries', () => {
   guardSuite(
     {
       build: () => Promise.resolve({ command: ['java', ...flags, 'dev.fencepost.fenced.GuardAdapter'] }),
-      port: 'clientAddress',
       libraries: { postgres: SQL, mysql: SQL, redis: ['jedis', 'lettuce'] },
       roundTrips: { jdbc: { fenced: 3, write: 1, raisesEarly: true }, 'spring-data-jpa': { fenced: 4 } },
       mysqlWriter: 'jdbc',

@@ -50,7 +50,6 @@ describe('the instrumented libraries', () => {
   guardSuite(
     {
       build: () => Promise.resolve({ command: [process.execPath, '--require', join(cwd, 'setup.cjs'), adapter, cwd] }),
-      port: 'clientAddress',
       libraries: { postgres: ['pg'], mysql: ['mysql2'], redis: ['ioredis', 'redis'] },
       roundTrips: {
         pg: { fenced: 3, write: 1, raisesEarly: true },

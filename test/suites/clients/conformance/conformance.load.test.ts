@@ -55,7 +55,7 @@ async function python(...args: string[]): Promise<Subject> {
 async function go(): Promise<Subject> {
   const adapter = await buildAdapter();
   built.push(adapter);
-  return { command: [adapter.path], port: 'apiAddress' };
+  return { command: [adapter.path], port: 'clientAddress' };
 }
 
 interface Candidate {

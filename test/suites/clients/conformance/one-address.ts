@@ -79,7 +79,7 @@ export async function keepsLeaseThroughPicks(
   try {
     await using adapter = await Adapter.start(command, [balancer.address], {});
     const lease = await adapter.hold(`conformance/${randomUUID()}`, ttlMs);
-    // The Go client opens the connection of its renewals only for the first one.
+    // A client may open the connection or the stream of its renewals only for the first one.
     await adapter.untilRenewed(lease, ttlMs);
     silent.partition();
     picksLeft = picks;

@@ -29,7 +29,6 @@ import { Stage, type Subject } from './stage.js';
 
 /** Returns a new folder that is removed with the cluster. */
 const folderIn = (cluster: ProcessCluster): string => mkdtempSync(join(dirname(cluster.node().dataDir), 'files-'));
-const ENDPOINT_FILES = ['endpoints', 'api-endpoints'];
 const newToken = (): string => `fpbt_${randomBytes(32).toString('base64url')}`;
 const portOf = (address: string): number => Number(address.split(':')[1]);
 
@@ -212,10 +211,9 @@ export async function deployedFolder(cluster: ProcessCluster, { command }: Subje
     'app=app/',
   ]).success();
   renameSync(join(dir, 'app'), moved);
-  for (const path of ENDPOINT_FILES.map((name) => join(moved, name))) {
-    const address = readFileSync(path, 'utf8').trim();
-    writeFileSync(path, `\uFEFF${address}\r\n\r\n${address}, ${address}\r\n`);
-  }
+  const path = join(moved, 'endpoints');
+  const address = readFileSync(path, 'utf8').trim();
+  writeFileSync(path, `\uFEFF${address}\r\n\r\n${address}, ${address}\r\n`);
   await using node = fencepost(['start', '--form', '--config', join(dir, 'n1/node.yaml')]);
   await node.until('a leader', () => node.output.includes('raising the cluster version'));
   // The variables of the file `env` override every file of a folder, so an empty one will do.
@@ -233,7 +231,7 @@ export async function incompleteFolder(cluster: ProcessCluster, { command }: Sub
   const complete = folderIn(cluster);
   writeFileSync(join(complete, 'ca.pem'), TEST_CA.cert);
   writeFileSync(join(complete, 'token'), newToken());
-  for (const name of ENDPOINT_FILES) writeFileSync(join(complete, name), cluster.node().clientAddress);
+  writeFileSync(join(complete, 'endpoints'), cluster.node().clientAddress);
   const edited = (names: readonly string[], text?: string): string => {
     const copy = folderIn(cluster);
     cpSync(complete, copy, { recursive: true });
@@ -245,8 +243,8 @@ export async function incompleteFolder(cluster: ProcessCluster, { command }: Sub
   for (const [folder, problem] of [
     ['', 'FENCEPOST_CLIENT_DIR is empty'],
     [join(complete, 'typo'), 'typo) cannot be read'],
-    [edited(ENDPOINT_FILES), 'run `fencepost deploy sync`'],
-    [edited(ENDPOINT_FILES, '\r\n'), 'lists no node'],
+    [edited(['endpoints']), 'run `fencepost deploy sync`'],
+    [edited(['endpoints'], '\r\n'), 'lists no node'],
     [edited(['ca.pem']), '/ca.pem'],
     [edited(['token']), 'has neither "token" nor "client.pem"'],
     [edited(['client.pem'], TEST_CA.cert), '/client-key.pem'],

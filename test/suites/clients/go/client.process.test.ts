@@ -1,4 +1,5 @@
 /** Checks the Go client, and runs its tests against real nodes and databases. */
+import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +11,7 @@ import { executableIn } from '../../../support/processes/package.js';
 import { GoServers } from './servers.js';
 import { DRIVER_TESTS, goMissing, goTest, MODULE, run, TELEMETRY } from './toolchain.js';
 
-const MANY_WAITERS = 'TestClusterQueuesManyWaitersThroughAProxy';
+const MANY_WAITERS = 'TestClusterQueuesManyWaiters';
 const EVERY_FAULT = 'TestEveryFault';
 const SHARED_NODE = 'TestASharedNodeOutlivesItsTests';
 const TRIGGER = 'TestTriggerDoesARun';
@@ -60,8 +61,8 @@ describe('the Go client', () => {
     expect(passed).toContain('TestClusterChecksBearerTokensOverTLS');
   });
 
-  it('queues many waiters through proxies with and without upgrades', { tags: ['full'] }, async () => {
-    const variables = { FENCEPOST_TEST_NODES: JSON.stringify({ plain: plain.apiAddress }) };
+  it('queues many waiters', { tags: ['full'] }, async () => {
+    const variables = { FENCEPOST_TEST_NODES: JSON.stringify({ plain: plain.clientAddress }) };
     expect(await goTest(MODULE, variables, `-run=${MANY_WAITERS}`)).toContain(MANY_WAITERS);
   });
 
@@ -72,7 +73,7 @@ describe('the Go client', () => {
     );
   });
 
-  it('passes gofmt and go vet, and requires no other module', async () => {
+  it('passes gofmt and go vet, and requires only gRPC and protobuf', async () => {
     expect(
       await run(['gofmt', '-l', '.', '../../scripts/bench', '../../test/cli/drill', TELEMETRY, import.meta.dirname]),
     ).toBe('');
@@ -80,11 +81,8 @@ describe('the Go client', () => {
     await run(['go', 'list', '-test', '-deps', './...'], DRIVER_TESTS);
     for (const folder of [MODULE, DRIVER_TESTS]) expect(await run(['go', 'vet', '-race', './...'], folder)).toBe('');
     await run(['go', 'vet', '-race', '.', 'fencepost.invalid/fencepost/otelfencepost'], TELEMETRY);
-    expect(await run(['go', 'list', '-m', 'all'])).toBe('fencepost.invalid/fencepost\n');
-  });
-
-  it('reads the seeds of the fuzz tests as other libraries do', { tags: ['full'] }, async () => {
-    expect(await goTest(join(MODULE, 'internal/fuzz'), {})).toContain('FuzzProtobuf');
+    const required = readFileSync(join(MODULE, 'go.mod'), 'utf8').match(/(?<=^\t)\S+(?= \S+$)/gm);
+    expect(required).toEqual(['google.golang.org/grpc', 'google.golang.org/protobuf']);
   });
 
   it('fails the run if a Go test is skipped', async () => {

@@ -34,7 +34,7 @@ async function startStock(context: TestContext) {
   const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
   const { pool, app, owner } = await servers.startPostgres(kind);
   await pool.query(STOCK);
-  return { pool, env: { FENCEPOST_API_ENDPOINTS: plain.apiAddress, DATABASE_URL: app, OWNER_URL: owner } };
+  return { pool, env: { FENCEPOST_ENDPOINTS: plain.clientAddress, DATABASE_URL: app, OWNER_URL: owner } };
 }
 
 /** Creates a module with the pinned drivers, whose test calls the functions of a manual. */

@@ -77,11 +77,11 @@ export class GoServers implements AsyncDisposable {
     const secure = await this.startNode({ ...tls, accessFile: join(this.#home, 'access.json') });
     const mutual = await this.startNode({ ...tls, ...peer, clientCaFile: pem('n1/ca') });
     return {
-      plain: plain.apiAddress,
-      tls: secure.apiAddress,
-      mutual: mutual.apiAddress,
-      plainGrpc: plain.clientAddress,
-      tlsGrpc: secure.clientAddress,
+      plain: plain.clientAddress,
+      tls: secure.clientAddress,
+      mutual: mutual.clientAddress,
+      plainApi: plain.apiAddress,
+      tlsApi: secure.apiAddress,
       caFile: pem('alice/ca'),
       certFile: pem('alice/client'),
       keyFile: pem('alice/client-key'),

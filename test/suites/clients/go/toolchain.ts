@@ -132,6 +132,7 @@ export async function buildProgram(source: string): Promise<Temporary> {
       ['sh', '-ec', manualBlock('From a clone').replace('/path/to/fencepost/clients/go', `'${MODULE}'`)],
       folder,
     );
+    await run(['go', 'mod', 'tidy'], folder);
     await run([...BUILD, 'program', '.'], folder);
     await run(['go', 'vet', '-race', '.'], folder);
   });

@@ -203,7 +203,6 @@ describe.skipIf(missing)('the Spring Boot application', () => {
       };
       const variables = {
         FENCEPOST_ENDPOINTS: node.clientAddress,
-        FENCEPOST_API_ENDPOINTS: node.apiAddress,
         ...(mutual
           ? bundle
           : { FENCEPOST_CA_FILE: pem('billing/ca'), FENCEPOST_BEARER_TOKEN_FILE: join(home, 'token') }),

@@ -35,7 +35,6 @@ it('every period is settled exactly once', async ({ skip }) => {
     ...process.env,
     ...variablesOf(server),
     FENCEPOST_ENDPOINTS: cluster.endpoints.join(),
-    FENCEPOST_API_ENDPOINTS: cluster.apiEndpoints.join(),
   };
   const protect = ['settlement', 'payment'].flatMap((table) => ['--protect', `${table}=jobs/settle`]);
   execFileSync(

@@ -147,8 +147,7 @@ async function checkSnippets(run: Run, context: TestContext): Promise<void> {
   await select(PROTECT);
   await using cluster = await ProcessCluster.started({ nodes: 1 });
   await using client = connect({ endpoints: cluster.endpoints, holder: 'observer' });
-  const { clientAddress: FENCEPOST_ENDPOINTS, apiAddress: FENCEPOST_API_ENDPOINTS } = cluster.node();
-  const env = { ...ENVIRONMENT, ...database.env, FENCEPOST_ENDPOINTS, FENCEPOST_API_ENDPOINTS };
+  const env = { ...ENVIRONMENT, ...database.env, FENCEPOST_ENDPOINTS: cluster.node().clientAddress };
 
   for (const [at, check] of Object.values(guidesIn(run.language)).flat().entries()) {
     const start: Stage['start'] = (domain = randomUUID()) =>

@@ -1,6 +1,6 @@
 /**
  * Plays the table of docs/guides/takeover.md on direct connections and behind a sidecar. test/suites/end-to-end/proxies
- * has the shared proxies. TypeScript uses the client port, and Go the API port. Only a lifeline can end these leases.
+ * has the shared proxies. Only a lifeline can end these leases.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
@@ -33,11 +33,11 @@ class Pair {
   #waiting!: Pending;
   #command = TYPESCRIPT;
 
-  async start(isApi: boolean, proxied: boolean): Promise<void> {
-    if (isApi) this.#command = [this.#own(await buildAdapter()).path];
+  async start(isGo: boolean, proxied: boolean): Promise<void> {
+    if (isGo) this.#command = [this.#own(await buildAdapter()).path];
     this.cluster = this.#own(await ProcessCluster.started());
-    const direct = this.cluster.nodes.map((node) => (isApi ? node.apiAddress : node.clientAddress));
-    if (proxied) this.nginx = this.#own(await Nginx.start(direct.map((address) => siteFor(address, isApi))));
+    const direct = this.cluster.endpoints;
+    if (proxied) this.nginx = this.#own(await Nginx.start(direct.map((address) => siteFor(address, false))));
     this.endpoints = this.nginx?.addresses ?? direct;
     await this.addStandby();
     await this.expectHandoff();
@@ -113,9 +113,9 @@ class Pair {
   }
 }
 
-function pairOfSuite(isApi: boolean, proxied: boolean): Pair {
+function pairOfSuite(isGo: boolean, proxied: boolean): Pair {
   const pair = new Pair();
-  beforeAll(() => pair.start(isApi, proxied));
+  beforeAll(() => pair.start(isGo, proxied));
   afterAll(async () => {
     for (const each of pair.owned) await each[Symbol.asyncDispose]();
   });
@@ -123,12 +123,12 @@ function pairOfSuite(isApi: boolean, proxied: boolean): Pair {
 }
 
 describe.concurrent.each([
-  { name: 'gRPC', isApi: false },
-  { name: 'HTTP', isApi: true },
-])('$name', ({ isApi }) => {
-  const missing = isApi ? goMissing : undefined;
+  { name: 'TypeScript', isGo: false },
+  { name: 'Go', isGo: true },
+])('$name', ({ isGo }) => {
+  const missing = isGo ? goMissing : undefined;
   describe.skipIf(missing)(missing ?? 'the lease', { concurrent: false }, () => {
-    const pair = pairOfSuite(isApi, false);
+    const pair = pairOfSuite(isGo, false);
 
     it.each(['SIGKILL', 'SIGTERM'] as const)('stays through %s of each node, also in a pause', async (signal) => {
       const restartAll = async () => {

@@ -22,9 +22,9 @@ export async function holdBehindBuffer(world: World, language: Language): Promis
   const config = configOf('haproxy', ports, world.cluster.nodes).replaceAll(/^listen .*/gm, `$&${BUFFERING}`);
   world.own(await Haproxy.start(config));
   const { adapters } = world.programs;
-  const endpoints = [language === 'Go' ? ports.apiAddress : ports.clientAddress];
+  const endpoints = [ports.clientAddress];
   await using holder = await Adapter.start(adapters[language], endpoints, {});
-  await using standby = await Adapter.start(adapters[language === 'Go' ? 'Go' : 'Python'], endpoints, {});
+  await using standby = await Adapter.start(adapters.Python, endpoints, {});
   const { token } = await granted(holder.send('acquire', TERMS));
   standby.send('acquire', TERMS);
   await sleep(ROUND_MS);

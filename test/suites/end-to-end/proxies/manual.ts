@@ -40,17 +40,17 @@ export function rowOf(team: TeamPlan, turn: Turn, nodeFaultAtMs: number): Row {
   if (turn.proxyFault === 'none') return 'The holder is paused';
   // No scheduled run starts during a proxy's fault, so nobody is a witness against its holder.
   const isAtRisk = turn.holderFault !== 'none' && team.kind === 'standby';
-  return isAtRisk && mayLookDead(team, turn, nodeFaultAtMs)
+  return isAtRisk && mayLookDead(turn, nodeFaultAtMs)
     ? 'A proxy closes the lifeline'
     : 'A proxy reloads or restarts';
 }
 
-function mayLookDead({ firstHolder }: TeamPlan, { proxyFault, span, downMs }: Turn, nodeFaultAtMs: number): boolean {
+function mayLookDead({ proxyFault, span, downMs }: Turn, nodeFaultAtMs: number): boolean {
   const isRestart = proxyFault === 'restart';
   const reconnectsItself = span === (isRestart ? 'late' : 'brief');
   if (reconnectsItself) return false;
-  // A gRPC standby has moved long before the old process closes the holder's lifeline.
-  if (!isRestart && span === 'long' && firstHolder !== 'Go') return true;
+  // A standby has moved long before the old process closes the holder's lifeline.
+  if (!isRestart && span === 'long') return true;
   const standbyReturnsAtMs = PROXY_FAULT_AT_MS + (isRestart ? downMs : SHUTDOWN_LIMIT_MS);
   return nodeFaultAtMs < standbyReturnsAtMs + LIFELINE_REPORT_MS;
 }

@@ -2,8 +2,7 @@
 import { createRandom, nextInt, type Random } from '../../../../src/base/random.js';
 import type { Loss } from './packets.js';
 
-const GRPC_LANGUAGES = ['TypeScript', 'Python', 'Java'] as const;
-const LANGUAGES = [...GRPC_LANGUAGES, 'Go'] as const;
+const LANGUAGES = ['TypeScript', 'Python', 'Java', 'Go'] as const;
 const NODE_FAULTS = ['kill the leader', 'kill a follower', 'restart all', 'freeze the leader', 'transfer'] as const;
 
 export type Language = (typeof LANGUAGES)[number];
@@ -60,12 +59,12 @@ export function drawPlan(seed: number): Plan {
   const scheduled = pick(random, LANGUAGES);
   const teams = LANGUAGES.map((language, at): TeamPlan => {
     const holderFault = pick(random, ['loss to it', 'loss to it', 'loss both ways', 'pause']);
-    const first: Turn = { ...drawTurn(random, language), holderFault, span: 'long', proxyFault: 'none', death: 'kill' };
+    const first: Turn = { ...drawTurn(random), holderFault, span: 'long', proxyFault: 'none', death: 'kill' };
     return {
       kind: language === scheduled ? 'scheduled' : 'standby',
       proxy: (seed + at) % 2 === 0 ? 'nginx' : 'haproxy',
       firstHolder: language,
-      turns: [first, drawTurn(random, language), drawTurn(random, language)],
+      turns: [first, drawTurn(random), drawTurn(random)],
     };
   });
   const calm: Round = { nodeFault: 'none', atMs: 0, transfersAfterDeaths: false };
@@ -78,15 +77,14 @@ export function drawPlan(seed: number): Plan {
   return { teams, buffered, rounds: pick(random, [true, false]) ? [calm, rough, calm] : [calm, calm, rough] };
 }
 
-function drawTurn(random: Random, language: Language): Turn {
+function drawTurn(random: Random): Turn {
   return {
     holderFault: pick(random, ['none', 'none', 'pause', 'pause', 'loss to it', 'loss both ways', 'partial loss']),
     span: pick(random, ['brief', 'long', 'late']),
     proxyFault: pick(random, ['none', 'reload', 'reload', 'restart', 'restart']),
     downMs: pick(random, [0, 3_000, 10_000]),
     death: pick(random, ['kill', 'kill', 'kill', 'kill', 'host failure']),
-    // Go uses another port, so it shares a route only with Go.
-    successor: language === 'Go' ? language : pick(random, GRPC_LANGUAGES),
+    successor: pick(random, LANGUAGES),
   };
 }
 

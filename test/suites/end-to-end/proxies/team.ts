@@ -62,7 +62,7 @@ export class Team {
     const ports = { clientAddress: await freeAddress(), apiAddress: await freeAddress() };
     const config = configOf(proxy, ports, this.#world.cluster.nodes);
     this.#proxy = this.#world.own(proxy === 'nginx' ? await Nginx.withConfig(config) : await Haproxy.start(config));
-    this.#endpoint = firstHolder === 'Go' ? ports.apiAddress : ports.clientAddress;
+    this.#endpoint = ports.clientAddress;
     await this.#promote(this.#ask(await this.#spawn(firstHolder), TTL_MS));
   }
 

@@ -71,10 +71,9 @@ export class Shop {
     return started;
   }
 
-  startWorker({ endpoints, apiEndpoints }: TestCluster): Worker {
+  startWorker({ endpoints }: TestCluster): Worker {
     return this.start(this.#example.worker, {
       FENCEPOST_ENDPOINTS: endpoints.join(','),
-      FENCEPOST_API_ENDPOINTS: apiEndpoints.join(','),
     });
   }
 

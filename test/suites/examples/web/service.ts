@@ -71,7 +71,6 @@ export class Service {
     this.#variables = {
       ...variables,
       FENCEPOST_ENDPOINTS: cluster.endpoints.join(),
-      FENCEPOST_API_ENDPOINTS: cluster.apiEndpoints.join(),
     };
   }
 

@@ -224,7 +224,6 @@ describe.skipIf(REDIS_MISSING ?? POSTGRES[0]?.bin === undefined)('telemetry (nee
       ...ENVIRONMENT,
       BROKEN_ENDPOINT: `127.0.0.1:${(broken.address() as AddressInfo).port}`,
       FENCEPOST_ENDPOINTS: cluster.node().clientAddress,
-      FENCEPOST_API_ENDPOINTS: cluster.node().apiAddress,
       DATABASE_URL: `postgresql://${host}:${port}/${database}?user=${user}&sslmode=disable`,
       REDIS_PORT: String(closedLater(await RedisServer.start()).port),
       PYTHONPATH: join(PACKAGE, 'src'),
