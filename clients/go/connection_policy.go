@@ -22,8 +22,6 @@ type connectionPolicy struct {
 	random    func() float64
 	preferred int
 	leader    string
-	// hasMetNode is true once any node has responded.
-	hasMetNode bool
 	// pace is the number of ticks between two checks. The nodes set it, because only they know how many clients they have.
 	pace      int
 	ticks     int
@@ -32,8 +30,6 @@ type connectionPolicy struct {
 
 // traits are the differences between the clients that their transports force.
 type traits struct {
-	// multiplexes means that one lasting connection carries all calls to an endpoint, so any response shows that it works.
-	multiplexes bool
 	// redials means that the library reconnects by itself, and that a slow handshake can continue beside a new one.
 	redials bool
 }
@@ -168,7 +164,6 @@ func (p *connectionPolicy) spread() time.Duration { return time.Duration(p.pace-
 // heard records a header of the client's own cluster, and reports whether the ticks must start.
 func (p *connectionPolicy) heard(at int, node, leader string, pace time.Duration) bool {
 	e := &p.endpoints[at]
-	p.hasMetNode = true
 	p.leader = leader
 	e.node = node
 	if leader != "" {
@@ -311,14 +306,11 @@ func (p *connectionPolicy) awaitsHandshakes() bool { return p.isCrowded() && len
 // responded records a node's response. The code is that of its error, or empty.
 func (p *connectionPolicy) responded(now time.Duration, at int, a sentAttempt, code string) reconnect {
 	e := &p.endpoints[at]
-	if p.multiplexes {
-		p.connected(now, at)
-	}
-	e.timedOutSince = notYet
-	// Without multiplexing, the renewals have a connection of their own.
-	if a.isRenewal {
-		e.overdueSince = notYet
-	}
+	// One connection carries all calls to an endpoint, so any response shows that it works.
+	e.isConnected = true
+	e.provenAt = now
+	e.handshakeLimit = times.CrowdedHandshake
+	e.timedOutSince, e.stalledSince, e.overdueSince = notYet, notYet, notYet
 	wasPrompt := 2*(now-a.sentAt) < times.ConnectionSilence
 	// A waiter's polls are never prompt.
 	if wasPrompt || now-e.replacedAt >= times.SlowLink {
@@ -405,16 +397,7 @@ func (p *connectionPolicy) broke(now time.Duration, at int) reconnect {
 	return p.endpoints[at].replace(now)
 }
 
-// connected records a new connection that stays open. A transport that multiplexes need not report it.
-func (p *connectionPolicy) connected(now time.Duration, at int) {
-	e := &p.endpoints[at]
-	e.isConnected = true
-	e.provenAt = now
-	e.handshakeLimit = times.CrowdedHandshake
-	e.timedOutSince, e.stalledSince, e.overdueSince = notYet, notYet, notYet
-}
-
-// disconnected records that the endpoint has no such connection any more.
+// disconnected records that the endpoint has no connection any more.
 func (p *connectionPolicy) disconnected(at int) { p.endpoints[at].isConnected = false }
 
 // dismissed records that a node has closed an idle connection. It reports whether to renew early, which leaves time to
@@ -551,10 +534,6 @@ func (p *connectionPolicy) startsTicks() bool {
 func (p *connectionPolicy) needsTicks() bool {
 	// The checks of a large fleet would be no faster than its timeouts.
 	if len(p.endpoints) == 1 || p.isCrowded() {
-		return false
-	}
-	// A check that costs a connection waits until a header has told the size of the fleet.
-	if !p.multiplexes && !p.hasMetNode {
 		return false
 	}
 	return p.any(func(_ int, e *endpointState) bool { return e.waiting > 0 })

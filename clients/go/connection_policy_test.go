@@ -20,7 +20,7 @@ func TestThePolicyTakesTheActionsOfEveryTrace(t *testing.T) {
 		lines := strings.Split(trace, "\n")
 		setup := parseEvent(lines[1])
 		random, _ := strconv.ParseFloat(setup.fields["random"], 64)
-		own := traits{multiplexes: setup.is("multiplexes"), redials: setup.is("redials")}
+		own := traits{redials: setup.is("redials")}
 		policy := newConnectionPolicy(setup.number("endpoints"), own, func() float64 { return random })
 		calls := map[int]*callState{}
 		for _, line := range lines[2:] {
@@ -89,8 +89,6 @@ func (e policyEvent) apply(p *connectionPolicy, calls map[int]*callState) any {
 		return p.renewing(now, at, e.is("connecting"))
 	case "broke":
 		return p.broke(now, at)
-	case "connected":
-		p.connected(now, at)
 	case "disconnected":
 		p.disconnected(at)
 	case "dismissed":

@@ -12,7 +12,7 @@ import (
 )
 
 // grpcGo are the traits of this transport. A link that has failed is replaced, so gRPC's own backoff delays no call.
-var grpcGo = traits{multiplexes: true, redials: false}
+var grpcGo = traits{redials: false}
 
 type endpoint struct {
 	address string

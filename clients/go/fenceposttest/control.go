@@ -30,10 +30,10 @@ type command struct {
 }
 
 type response struct {
-	Error, Node       string
+	Error, Node    string
 	IDs, Endpoints []string
-	DueAt             time.Time
-	Lease             struct {
+	DueAt          time.Time
+	Lease          struct {
 		Domain, Issuer, Incarnation string
 		Token                       int64 `json:",string"`
 	}

@@ -52,7 +52,6 @@ def apply(policy, calls, now_ms, name, fields):
         "overdue": lambda: policy.overdue(now_ms, at, attempt.sent_at_ms),
         "renewing": lambda: policy.renewing(now_ms, at, is_connecting=fields["connecting"] == "true"),
         "broke": lambda: policy.broke(now_ms, at),
-        "connected": lambda: policy.connected(now_ms, at),
         "disconnected": lambda: policy.disconnected(at),
         "dismissed": lambda: policy.dismissed(now_ms, at),
         "beganWaiting": lambda: policy.began_waiting(at),
@@ -71,7 +70,7 @@ def apply(policy, calls, now_ms, name, fields):
 def test_the_policy_takes_the_actions_of_the_trace(trace):
     _, start, *lines = trace.splitlines()
     _, _, setup, _ = parse(start)
-    traits = Traits(multiplexes=setup["multiplexes"] == "true", redials=setup["redials"] == "true")
+    traits = Traits(redials=setup["redials"] == "true")
     policy, calls = ConnectionPolicy(int(setup["endpoints"]), traits, lambda: float(setup["random"] or 0)), {}
     for line in lines:
         now_ms, name, fields, action = parse(line)

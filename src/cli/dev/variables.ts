@@ -10,7 +10,9 @@ export function variablesAdvice(
   const endpoints = nodes.map(({ clientAddress }) => clientAddress).join(',');
   if (endpoints === DEFAULT_ENDPOINTS.join(',')) return '';
   const assignment =
-    platform === 'win32' ? `  $env:${ENDPOINTS_VARIABLE}='${endpoints}'` : `  export ${ENDPOINTS_VARIABLE}=${endpoints}`;
+    platform === 'win32'
+      ? `  $env:${ENDPOINTS_VARIABLE}='${endpoints}'`
+      : `  export ${ENDPOINTS_VARIABLE}=${endpoints}`;
   const lines = [
     "This cluster's addresses differ from the clients' defaults. In each terminal that uses it, set:",
     assignment,

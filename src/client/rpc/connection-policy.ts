@@ -27,8 +27,6 @@ import {
 
 /** The differences between the clients that their transports force. */
 export interface Traits {
-  /** One lasting connection carries all calls to an endpoint, so any response shows that it works. */
-  readonly multiplexes: boolean;
   /** The library reconnects by itself, and a slow handshake can continue beside a new one. */
   readonly redials: boolean;
 }
@@ -287,10 +285,11 @@ export class ConnectionPolicy {
   /** Records a node's response. `code` is that of its error, or empty. */
   responded(nowMs: number, at: number, attempt: Attempt, code: string): Reconnect {
     const endpoint = this.#endpoint(at);
-    if (this.#traits.multiplexes) this.connected(nowMs, at);
-    endpoint.timedOutSinceMs = NOT_YET;
-    // Without multiplexing, the renewals have a connection of their own.
-    if (attempt.isRenewal) endpoint.overdueSinceMs = NOT_YET;
+    // One connection carries all calls to an endpoint, so any response shows that it works.
+    endpoint.isConnected = true;
+    endpoint.provenAtMs = nowMs;
+    endpoint.handshakeLimitMs = CROWDED_HANDSHAKE_MS;
+    endpoint.timedOutSinceMs = endpoint.stalledSinceMs = endpoint.overdueSinceMs = NOT_YET;
     const wasPrompt = 2 * (nowMs - attempt.sentAtMs) < CONNECTION_SILENCE_MS;
     // A waiter's polls are never prompt.
     if (wasPrompt || nowMs - endpoint.replacedAtMs >= SLOW_LINK_MS)
@@ -354,16 +353,7 @@ export class ConnectionPolicy {
     return this.#traits.redials ? 'keep' : this.#replace(nowMs, this.#endpoint(at));
   }
 
-  /** Records a new connection that stays open. A transport that multiplexes need not report it. */
-  connected(nowMs: number, at: number): void {
-    const endpoint = this.#endpoint(at);
-    endpoint.isConnected = true;
-    endpoint.provenAtMs = nowMs;
-    endpoint.handshakeLimitMs = CROWDED_HANDSHAKE_MS;
-    endpoint.timedOutSinceMs = endpoint.stalledSinceMs = endpoint.overdueSinceMs = NOT_YET;
-  }
-
-  /** Records that the endpoint has no such connection any more. */
+  /** Records that the endpoint has no connection any more. */
   disconnected(at: number): void {
     this.#endpoint(at).isConnected = false;
   }
@@ -477,8 +467,6 @@ export class ConnectionPolicy {
   #needsTicks(): boolean {
     // The checks of a large fleet would be no faster than its timeouts.
     if (this.#endpoints.length === 1 || this.isCrowded()) return false;
-    // A check that costs a connection waits until a header has told the size of the fleet.
-    if (!this.#traits.multiplexes && !this.#hasMetNode) return false;
     return this.#endpoints.some(({ waiting }) => waiting > 0);
   }
 

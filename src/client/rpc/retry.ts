@@ -54,7 +54,7 @@ interface Run<C extends Call> {
 }
 
 /** The traits of a transport over grpc-js. */
-export const GRPC_JS: Traits = { multiplexes: true, redials: true };
+export const GRPC_JS: Traits = { redials: true };
 
 /** An overdue attempt stays open until it has taken this many times as long. */
 const LATE_FACTOR = 5;

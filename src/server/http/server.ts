@@ -50,8 +50,8 @@ export class ApiServer implements Port {
     this.#http.on('request', this.#open.bind(this));
     this.#http.timeout = NODE_HTTP_IDLE_MS;
     this.#vanishedCheck = setInterval(() => {
-      const sending = [...this.#connections.values()].filter(
-        ({ exchanges }) => [...exchanges].some(({ response }) => response.headersSent),
+      const sending = [...this.#connections.values()].filter(({ exchanges }) =>
+        [...exchanges].some(({ response }) => response.headersSent),
       );
       closeVanished(sending.map(({ tcp }) => tcp)).catch(admission.report);
     }, VANISHED_CHECK_MS).unref();

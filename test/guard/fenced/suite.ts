@@ -61,11 +61,7 @@ export function guardSuite(
     let program: Awaited<ReturnType<typeof build>>;
     let cluster: ProcessCluster;
     const start = (library: string, url: string): Promise<Adapter> =>
-      Adapter.start(
-        program.command,
-        cluster.endpoints,
-        { GUARD_LIBRARY: library, GUARD_URL: url },
-      );
+      Adapter.start(program.command, cluster.endpoints, { GUARD_LIBRARY: library, GUARD_URL: url });
 
     beforeAll(async () => {
       program = await build();

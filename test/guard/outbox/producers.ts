@@ -60,11 +60,7 @@ export class Producers {
       return endWithTest(await Adapter.start(command, route.endpoints, variables));
     };
     return new Producers(route, [
-      await start(
-        'pg',
-        process.execPath,
-        join(import.meta.dirname, '../fenced/typescript-adapter.mjs'),
-      ),
+      await start('pg', process.execPath, join(import.meta.dirname, '../fenced/typescript-adapter.mjs')),
       await start('psycopg', await pythonWith(), '-B', join(PACKAGE, 'tests/guard_adapter.py')),
       await start('pgx', endWithTest(await buildGuardAdapter(go)).path),
       await start('jdbc', ...(await javaGuardAdapter())),

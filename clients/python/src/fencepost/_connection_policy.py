@@ -63,8 +63,6 @@ _TICK_MS = _ms(_times.MIN_PACE)
 class Traits:
     """The differences between the clients that their transports force."""
 
-    multiplexes: bool
-    """One lasting connection carries all calls to an endpoint, so any response shows that it works."""
     redials: bool
     """The library reconnects by itself, and a slow handshake can continue beside a new one."""
 
@@ -293,12 +291,11 @@ class ConnectionPolicy:
     def responded(self, now_ms: float, at: int, attempt: Attempt, code: str) -> Reconnect:
         """Records a node's response. `code` is that of its error, or empty."""
         endpoint = self._endpoints[at]
-        if self._traits.multiplexes:
-            self.connected(now_ms, at)
-        endpoint.timed_out_since_ms = _NOT_YET
-        # Without multiplexing, the renewals have a connection of their own.
-        if attempt.is_renewal:
-            endpoint.overdue_since_ms = _NOT_YET
+        # One connection carries all calls to an endpoint, so any response shows that it works.
+        endpoint.is_connected = True
+        endpoint.proven_at_ms = now_ms
+        endpoint.handshake_limit_ms = _CROWDED_HANDSHAKE_MS
+        endpoint.timed_out_since_ms = endpoint.stalled_since_ms = endpoint.overdue_since_ms = _NOT_YET
         was_prompt = 2 * (now_ms - attempt.sent_at_ms) < _CONNECTION_SILENCE_MS
         # A waiter's polls are never prompt.
         if was_prompt or now_ms - endpoint.replaced_at_ms >= _SLOW_LINK_MS:
@@ -362,16 +359,8 @@ class ConnectionPolicy:
         self.disconnected(at)
         return "keep" if self._traits.redials else self._replace(now_ms, self._endpoints[at])
 
-    def connected(self, now_ms: float, at: int) -> None:
-        """Records a new connection that stays open. A transport that multiplexes need not report it."""
-        endpoint = self._endpoints[at]
-        endpoint.is_connected = True
-        endpoint.proven_at_ms = now_ms
-        endpoint.handshake_limit_ms = _CROWDED_HANDSHAKE_MS
-        endpoint.timed_out_since_ms = endpoint.stalled_since_ms = endpoint.overdue_since_ms = _NOT_YET
-
     def disconnected(self, at: int) -> None:
-        """Records that the endpoint has no such connection any more."""
+        """Records that the endpoint has no connection any more."""
         self._endpoints[at].is_connected = False
 
     def dismissed(self, now_ms: float, at: int) -> bool:
@@ -477,9 +466,6 @@ class ConnectionPolicy:
     def _needs_ticks(self) -> bool:
         # The checks of a large fleet would be no faster than its timeouts.
         if len(self._endpoints) == 1 or self.is_crowded():
-            return False
-        # A check that costs a connection waits until a header has told the size of the fleet.
-        if not self._traits.multiplexes and not self._has_met_node:
             return False
         return any(each.waiting > 0 for each in self._endpoints)
 

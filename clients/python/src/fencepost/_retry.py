@@ -29,7 +29,7 @@ type _Response = (
     | pb.VerifyResponse
 )
 
-_TRAITS = Traits(multiplexes=True, redials=False)
+_TRAITS = Traits(redials=False)
 # This many attempts of each method are in flight at a time. A larger burst would spend its timeouts in the node's
 # queue and delay the renewals. Four such windows fit into the 2 048 operations at which a node stops reading a stream.
 _WINDOW = 500

@@ -8,8 +8,8 @@ import { EQUIVALENT, type PolicyMutant, policyMutants } from './mutants.js';
 import { drawn, type Series, simulated } from './sources.js';
 import { type Event, firstDifference, formatTrace, readTraces, replay, type Trace, TRACES_FILE } from './trace.js';
 
-/** Those of TypeScript, of Python and Java, and of Go. */
-const TRAITS = [{ multiplexes: 'true', redials: 'true' }, { multiplexes: 'true' }, {}];
+/** The traits of TypeScript, and those of the other clients with two values of the random numbers. */
+const SETUPS = [{ redials: 'true', random: '0.5' }, { random: '0' }, { random: '0.75' }];
 /** The shortest of this many traces that fail a mutant is kept. */
 const CANDIDATES = 12;
 
@@ -35,10 +35,7 @@ export async function main(_args: readonly string[], say: (line: string) => void
 }
 
 function variantsOf({ source, endpoints, events }: Series): Judged[] {
-  return TRAITS.map((traits, at) => {
-    const setup = { endpoints: String(endpoints), ...traits, random: String([0.5, 0, 0.75][at]) };
-    return judged({ title: source, setup, events });
-  });
+  return SETUPS.map((setup) => judged({ title: source, setup: { endpoints: String(endpoints), ...setup }, events }));
 }
 
 /** Drops the events that no transport could report, such as the end of a check that has not begun. */

@@ -115,7 +115,7 @@ const CODES = [
 ];
 const DRAWN = { series: 600, events: 200 };
 
-/** Draws events at random. The simulator has neither Go's transport, nor credentials, nor a second cluster. */
+/** Draws events at random. The simulator has no idle connections that close, no credentials, and no second cluster. */
 export function drawn(): Series[] {
   const random = stream(1, 'policy events');
   const any = <T>(...choices: T[]): T => pick(random, choices);
@@ -143,7 +143,7 @@ export function drawn(): Series[] {
         ['checked', { at, leader: any('', 'n1', 'n2') }],
         ['startCall', { timeout: any(0, 3_000, 30_000), attempt: 1_000, poll: any(0, 4_000), slack: any(0, 6_000) }],
         ['retry', { reason: any('NO_RESPONSE', 'SHUTTING_DOWN', 'NO_LEADER'), delay: any(0, 400) }],
-        ...['succeeded', 'broke', 'connected', 'disconnected', 'dismissed', 'beganWaiting', 'endedWaiting'].map(
+        ...['succeeded', 'broke', 'disconnected', 'dismissed', 'beganWaiting', 'endedWaiting'].map(
           (name): [string, Given] => [name, { at }],
         ),
         ...['tick', 'tick', 'tick', 'nextAttempt', 'spread', 'chooseFollower'].map((name): [string, Given] => [

@@ -54,7 +54,7 @@ export function formatTrace({ title, setup, events }: Trace, actions: readonly s
 
 /** Yields the policy's action for each event. */
 export function* replay(Policy: PolicyClass, { setup, events }: Trace): Generator<string> {
-  const traits = { multiplexes: setup['multiplexes'] === 'true', redials: setup['redials'] === 'true' };
+  const traits = { redials: setup['redials'] === 'true' };
   const policy = new Policy(Number(setup['endpoints']), traits, () => Number(setup['random'] ?? 0));
   const calls = new Map<number, CallState>();
   for (const event of events) yield String(apply(policy, calls, event));
@@ -102,9 +102,6 @@ function apply(policy: ConnectionPolicy, calls: Map<number, CallState>, event: E
       return policy.renewing(nowMs, at, { isConnecting: text('connecting') === 'true' });
     case 'broke':
       return policy.broke(nowMs, at);
-    case 'connected':
-      policy.connected(nowMs, at);
-      return '';
     case 'disconnected':
       policy.disconnected(at);
       return '';

@@ -40,9 +40,7 @@ export function rowOf(team: TeamPlan, turn: Turn, nodeFaultAtMs: number): Row {
   if (turn.proxyFault === 'none') return 'The holder is paused';
   // No scheduled run starts during a proxy's fault, so nobody is a witness against its holder.
   const isAtRisk = turn.holderFault !== 'none' && team.kind === 'standby';
-  return isAtRisk && mayLookDead(turn, nodeFaultAtMs)
-    ? 'A proxy closes the lifeline'
-    : 'A proxy reloads or restarts';
+  return isAtRisk && mayLookDead(turn, nodeFaultAtMs) ? 'A proxy closes the lifeline' : 'A proxy reloads or restarts';
 }
 
 function mayLookDead({ proxyFault, span, downMs }: Turn, nodeFaultAtMs: number): boolean {

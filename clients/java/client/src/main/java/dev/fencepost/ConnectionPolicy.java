@@ -21,10 +21,9 @@ final class ConnectionPolicy {
   /**
    * The differences between the clients that their transports force.
    *
-   * @param multiplexes one lasting connection carries all calls to an endpoint, so any response shows that it works
    * @param redials the library reconnects by itself, and a slow handshake can continue beside a new one
    */
-  record Traits(boolean multiplexes, boolean redials) {}
+  record Traits(boolean redials) {}
 
   /** REPLACE sends later calls over a new connection, to the name's next address. REDIAL starts another handshake. */
   enum Reconnect { KEEP, REPLACE, REDIAL }
@@ -286,10 +285,13 @@ final class ConnectionPolicy {
   /** Records a node's response. {@code code} is that of its error, or empty. */
   synchronized Reconnect responded(long nowMs, int at, Attempt attempt, String code) {
     var endpoint = endpoints[at];
-    if (traits.multiplexes()) connected(nowMs, at);
+    // One connection carries all calls to an endpoint, so any response shows that it works.
+    endpoint.isConnected = true;
+    endpoint.provenAtMs = nowMs;
+    endpoint.handshakeLimitMs = Times.CROWDED_HANDSHAKE_MS;
     endpoint.timedOutSinceMs = NOT_YET;
-    // Without multiplexing, the renewals have a connection of their own.
-    if (attempt.isRenewal()) endpoint.overdueSinceMs = NOT_YET;
+    endpoint.stalledSinceMs = NOT_YET;
+    endpoint.overdueSinceMs = NOT_YET;
     boolean wasPrompt = 2 * (nowMs - attempt.sentAtMs()) < Times.CONNECTION_SILENCE_MS;
     // A waiter's polls are never prompt.
     if (wasPrompt || nowMs - endpoint.replacedAtMs >= Times.SLOW_LINK_MS) {
@@ -355,18 +357,7 @@ final class ConnectionPolicy {
     return traits.redials() ? Reconnect.KEEP : replace(nowMs, endpoints[at]);
   }
 
-  /** Records a new connection that stays open. A transport that multiplexes need not report it. */
-  synchronized void connected(long nowMs, int at) {
-    var endpoint = endpoints[at];
-    endpoint.isConnected = true;
-    endpoint.provenAtMs = nowMs;
-    endpoint.handshakeLimitMs = Times.CROWDED_HANDSHAKE_MS;
-    endpoint.timedOutSinceMs = NOT_YET;
-    endpoint.stalledSinceMs = NOT_YET;
-    endpoint.overdueSinceMs = NOT_YET;
-  }
-
-  /** Records that the endpoint has no such connection any more. */
+  /** Records that the endpoint has no connection any more. */
   synchronized void disconnected(int at) {
     endpoints[at].isConnected = false;
   }
@@ -486,8 +477,6 @@ final class ConnectionPolicy {
   private boolean needsTicks() {
     // The checks of a large fleet would be no faster than its timeouts.
     if (endpoints.length == 1 || isCrowded()) return false;
-    // A check that costs a connection waits until a header has told the size of the fleet.
-    if (!traits.multiplexes() && !hasMetNode) return false;
     return Arrays.stream(endpoints).anyMatch(each -> each.waiting > 0);
   }
 

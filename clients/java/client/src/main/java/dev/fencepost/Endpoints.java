@@ -7,8 +7,7 @@ import java.util.stream.IntStream;
 
 /** The endpoints of one client. It keeps the client with one cluster. */
 final class Endpoints {
-  private static final ConnectionPolicy.Traits TRAITS =
-      new ConnectionPolicy.Traits(/* multiplexes= */ true, /* redials= */ false);
+  private static final ConnectionPolicy.Traits TRAITS = new ConnectionPolicy.Traits(/* redials= */ false);
 
   final ConnectionPolicy policy;
   final List<Endpoint> all;

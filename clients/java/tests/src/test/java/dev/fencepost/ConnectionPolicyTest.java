@@ -47,7 +47,7 @@ final class ConnectionPolicyTest {
       var lines = trace.lines().toList();
       var setup = Event.parse(lines.get(1));
       double random = Double.parseDouble(setup.fields().getOrDefault("random", "0"));
-      var traits = new ConnectionPolicy.Traits(setup.is("multiplexes"), setup.is("redials"));
+      var traits = new ConnectionPolicy.Traits(setup.is("redials"));
       var policy = new ConnectionPolicy(setup.number("endpoints"), traits, () -> random);
       Map<Integer, ConnectionPolicy.CallState> calls = new HashMap<>();
       for (String line : lines.subList(2, lines.size())) {
@@ -77,7 +77,6 @@ final class ConnectionPolicyTest {
       case "overdue" -> noAction(() -> policy.overdue(now, at, attempt.sentAtMs()));
       case "renewing" -> policy.renewing(now, at, event.is("connecting"));
       case "broke" -> policy.broke(now, at);
-      case "connected" -> noAction(() -> policy.connected(now, at));
       case "disconnected" -> noAction(() -> policy.disconnected(at));
       case "dismissed" -> policy.dismissed(now, at);
       case "beganWaiting" -> policy.beganWaiting(at);
