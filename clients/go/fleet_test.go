@@ -39,6 +39,17 @@ func TestALargeFleetStillChecksForTwoClusters(t *testing.T) {
 	equal(t, len(first.received("Acquire")), 0)
 }
 
+func TestANewClientKeepsItsSlowConnections(t *testing.T) {
+	t.Parallel()
+	first, second := crowdedNodes(t)
+	for _, node := range []*fakeNode{first, second} {
+		node.on("Get", hang, crowded(respondWith("{}")))
+	}
+	_, err := connectWithTimeouts(t, Config{}, first, second).Get(testContext(t), "a")
+	must(t, err)
+	equal(t, len(connectionsOf(first.received("Get"))), 1)
+}
+
 // closeAsSpare runs the idle timer of an endpoint's link, as if the link had long been unused.
 func (c *testClient) closeAsSpare(at int) {
 	set, spare := c.transport.endpoints, c.linkTo(at)

@@ -101,7 +101,7 @@ func TestAFailedRenewalIsRetriedAtAnotherEndpoint(t *testing.T) {
 			client.advance(testTTL / 3)
 			until(t, "the renewal", func() bool { return lease.Remaining() == safeTime(testTTL) })
 			timeoutMs := int(second.await(t, "Renew").timeout.Milliseconds())
-			equal(t, 2000 < timeoutMs && timeoutMs <= lateFactor*2000, true)
+			equal(t, 2000 < timeoutMs && timeoutMs <= 20_000, true)
 			equal(t, client.transport.attemptTimeout(3*time.Second), 500*time.Millisecond)
 		})
 	}

@@ -38,7 +38,7 @@ type link struct {
 	setupErr atomic.Pointer[error]
 
 	// The mutex of [endpoints] guards the other fields, whose times are those of the policy.
-	usedAt, respondedAt time.Duration
+	openedAt, usedAt, respondedAt time.Duration
 	// users counts the attempts and watches in flight.
 	users int
 	idle  *time.Timer
@@ -47,7 +47,7 @@ type link struct {
 // newLink returns a link that connects at its first call. It ignores HTTPS_PROXY, as the other clients do. That is
 // usually meant for traffic to the internet, and would put one more point of failure before every node.
 func (t *transport) newLink(to *endpoint, turn uint32, isLifeline bool) *link {
-	l := &link{turn: turn, respondedAt: longAgo}
+	l := &link{turn: turn, openedAt: t.endpoints.now(), respondedAt: longAgo}
 	l.pipeline.transport, l.pipeline.endpoint, l.pipeline.link = t, to, l
 	setup := &dialer{settings: &t.settings, link: l, noTCPKeepAlive: isLifeline}
 	// The connection policy gives up a slow handshake, except for that of a lifeline.

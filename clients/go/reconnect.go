@@ -131,6 +131,8 @@ func (x *exchange) judgeLink(p *connectionPolicy, now time.Duration, failure *Er
 	case reasonFor(failure) != noResponse:
 		x.link.respondedAt = now
 		return p.responded(now, at, attempt, failure.Code)
+	case hasTimedOut(failure) && x.awaitsFirstHeader(now):
+		return keep
 	case hasTimedOut(failure) && x.link.isConnecting():
 		return p.stalled(now, at, attempt)
 	case hasTimedOut(failure):
@@ -140,6 +142,13 @@ func (x *exchange) judgeLink(p *connectionPolicy, now time.Duration, failure *Er
 		return keep
 	}
 	return p.broke(now, at)
+}
+
+// awaitsFirstHeader keeps a slow link of a new client, which may belong to a large fleet. Such a fleet would otherwise dial
+// faster than the nodes accept. With one endpoint, only a new connection leaves a frozen node. It needs the mutex of
+// [endpoints].
+func (x *exchange) awaitsFirstHeader(now time.Duration) bool {
+	return x.endpoints.revision == 0 && len(x.addresses) > 1 && now-x.link.openedAt < times.CrowdedHandshake
 }
 
 func hasTimedOut(failure *Error) bool {

@@ -16,7 +16,7 @@ const (
 	// maxSplitAgain is the number of denied leases up to which each retry splits them again, because the role for some
 	// of them may have returned.
 	maxSplitAgain = 32
-	// An overdue attempt stays open until it has taken lateFactor times as long.
+	// An overdue attempt stays open until it has taken at least lateFactor times as long.
 	lateFactor = 5
 	// hasten moves the renewals of the next hastenWindow into the next hastenSpread.
 	hastenWindow = 5 * time.Second
@@ -222,7 +222,8 @@ func (r *renewer) renew(ctx context.Context, batch []*renewal) {
 	}
 	t, request := r.transport, renewalOf(leases...)
 	request.dueAfter = r.dueAfter(shortest)
-	request.timeout = lateFactor * request.dueAfter
+	// On a slow link, only the late first response of a new connection shows that it works.
+	request.timeout = max(lateFactor*request.dueAfter, min(shortest/2, times.LateRenewal))
 	// owned is true until the attempt has ended or is overdue. The mutex guards it.
 	owned := true
 	request.overdue = func(failure *Error) {

@@ -119,7 +119,7 @@ export const MAX_LEASE_ATTEMPT_MS = 2_000;
  * An overdue renewal stays open for at least this long, or for half the TTL if that is shorter. On a slow link, the renewal
  * first waits for a handshake. The client keeps dialling until a late response arrives.
  */
-export const LATE_RENEWAL_MS = { python: 20_000, java: 20_000 } as const;
+export const LATE_RENEWAL_MS = { python: 20_000, go: 20_000, java: 20_000 } as const;
 /** The pause after a renewal's second failure in a row. It then doubles. The first failure is retried at once. */
 export const RENEW_BACKOFF_MS = 50;
 export const MAX_RENEW_BACKOFF_MS = 1_000;

@@ -37,6 +37,7 @@ const Withdraw = 30000 * time.Millisecond
 const MinMargin = 50 * time.Millisecond
 const MinLeaseAttempt = 400 * time.Millisecond
 const MaxLeaseAttempt = 2000 * time.Millisecond
+const LateRenewal = 20000 * time.Millisecond
 const RenewBackoff = 50 * time.Millisecond
 const MaxRenewBackoff = 1000 * time.Millisecond
 const ClockCheck = 1000 * time.Millisecond
