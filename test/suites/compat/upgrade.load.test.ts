@@ -7,6 +7,7 @@ import { EXTENDED_TAG, sized } from '../../support/gate.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
 import { until } from '../../support/until.js';
 import type { Subject } from '../clients/conformance/stage.js';
+import { buildAdapter } from '../clients/go/toolchain.js';
 import { type Build, CURRENT } from './build.js';
 import { buildRelease } from './history.js';
 import { connectWith, Load } from './load.js';
@@ -27,6 +28,7 @@ test(
     const old = await buildRelease(LAST_RELEASE, context);
     const subjects = new Map<string, Subject>();
     for (const { language, build } of RELEASED_CLIENTS) subjects.set(language, await build(old, temporaryFolder()));
+    await using newGo = await buildAdapter();
 
     await using cluster = await ProcessCluster.create({ package: old.root });
     const start = (node: ProcessNode): unknown => cluster.start(node, '--api-address', node.apiAddress);
@@ -40,6 +42,7 @@ test(
     }
     for (const [language, subject] of subjects)
       load.add(await adapterWorker(`old-${language}`, subject, cluster.nodes));
+    load.add(await adapterWorker('new-Go', { command: [newGo.path], port: 'clientAddress' }, cluster.nodes));
 
     for (const node of cluster.nodes) {
       // The node leads when it is stopped, so an old leader also has to transfer leadership as it shuts down.
