@@ -151,6 +151,22 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect(await db.one('select count(*)::int from fencing.outbox_turn')).toBe(1);
     });
 
+    it('parks the messages of all its places within the limit of one transaction', { tags: ['full'] }, async () => {
+      const concurrency = 1_000;
+      await db.pool.query(`insert into fencing.outbox (queue, domain, token, payload, cancel_if_superseded)
+        select 'pay', 'd/' || n, 1, '1', false from generate_series(1, ${concurrency}) n`);
+      const reported = new Set<string>();
+      const outages: unknown[] = [];
+      running({
+        concurrency,
+        deliver: () => Promise.reject(new DeliveryError('x'.repeat(10_000), { park: true })),
+        onParked: ({ id }) => reported.add(id),
+        onRetry: (error) => outages.push(error),
+      });
+      await until('the reports', () => reported.size === concurrency || outages.length > 0);
+      expect(outages).toEqual([]);
+    });
+
     it('claims nothing from a schema that would not delete the delivered messages', async () => {
       const used = dispatcher();
       await used.deliverDue(LEASE);

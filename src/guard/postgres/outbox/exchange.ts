@@ -81,6 +81,10 @@ export const REQUIRE_SCHEMA = "'fencing.outbox_delete'::regproc";
 /** After these errors the transaction has changed nothing, and `fenced` can repeat it or name the reason. */
 const LEFT_TO_FENCED = ['FT009', ...CONTENTION];
 
+/** Each mark copies the report of parked messages. If the marks shared one, a thousand could exceed the time limit. */
+const CLEAR_PARKED = "set local fencing.outbox_parked = '[]'";
+const READ_PARKED = "select current_setting('fencing.outbox_parked') as parked";
+
 /** Runs an exchange in a transaction that has passed its fence. */
 export async function exchange(tx: FencedTransaction, rules: Rules, request: Request): Promise<Response> {
   return responseOf(await resultsOf(tx, statementsOf(rules, request)));
@@ -137,7 +141,7 @@ function statementsOf(rules: Rules, { results, claim }: Request): string[] {
     }),
     `select id::text, domain, token::text, payload::text as json, attempt::text
       from fencing.outbox_claim(${literal(queue)}, ${claim?.wanted ?? 0}, ${maxAttempts})`,
-    `select current_setting('fencing.outbox_parked') as parked, ${REQUIRE_SCHEMA}`,
+    `${READ_PARKED}, ${REQUIRE_SCHEMA}`,
   ];
 }
 
@@ -147,6 +151,8 @@ function markOfFailure({ queue, maxAttempts }: Rules, { claimed, failure }: Resu
   return [
     setOptions({ attempt: claimed.attempt, retry_after_ms: retryAfterMs, pause_ms: pauseMs }),
     `select fencing.outbox_mark(${literal(queue)}, ${literal(claimed.id)}, ${literal(error)}, ${park ? 0 : maxAttempts})`,
+    READ_PARKED,
+    CLEAR_PARKED,
   ];
 }
 
@@ -159,10 +165,10 @@ async function resultsOf(
 }
 
 function responseOf(results: readonly PostgresResult[]): Response {
-  const [claim, report] = results.slice(-2);
+  const reports = results.map(({ rows }) => rows[0]?.['parked']).filter((report) => typeof report === 'string');
   return {
-    claimed: claim?.rows as unknown as readonly Claimed[],
-    parked: JSON.parse(String(report?.rows[0]?.['parked'])) as ParkedMessage[],
+    claimed: results.at(-2)?.rows as unknown as readonly Claimed[],
+    parked: reports.flatMap((report) => JSON.parse(report) as ParkedMessage[]),
   };
 }
 
