@@ -3,7 +3,7 @@ import { type Revision, revisionAt, ZERO_REVISION } from '../base/revision.js';
 import type { StateSummary } from '../lease/types.js';
 import type { Position } from '../raft/types.js';
 import type { EncodedRecord, Genesis } from '../replica/types.js';
-import { decodeStateRecord, encodeStateRecord } from '../wire/record/state.js';
+import { decodeStateRecord, encodeStateRecord, hasType } from '../wire/record/state.js';
 import type { RestoredState } from './format/restore.js';
 
 /** A snapshot with an empty log after it. */
@@ -44,8 +44,8 @@ function restoredSummary(saved: StateSummary, genesis: Genesis): StateSummary {
 
 /** A cool-down must have begun in the current incarnation, so it gets the revision of the restore. */
 function restartCoolDown(encoded: EncodedRecord, since: Revision): EncodedRecord {
-  const record = decodeStateRecord(encoded.key, encoded.value);
-  return record.type === 'coolDown'
+  const record = hasType(encoded.key, 'coolDown') ? decodeStateRecord(encoded.key, encoded.value) : undefined;
+  return record?.type === 'coolDown'
     ? encodeStateRecord({ ...record, coolDown: { ...record.coolDown, since } })
     : encoded;
 }

@@ -5,7 +5,7 @@
  */
 import { SNAPSHOT_CHUNK_BYTES } from '../base/limits.js';
 import type { EncodedRecord, Event } from '../replica/types.js';
-import { isFinishedKey } from '../wire/record/state.js';
+import { hasType } from '../wire/record/state.js';
 
 /** The target rate of leases, waiters and finished requests. Their number, not their size, decides a chunk's cost. */
 export const THROTTLED_ITEMS_PER_SECOND = 100_000;
@@ -38,7 +38,7 @@ export interface Throttle {
  */
 export function throttleAfter(records: readonly EncodedRecord[], chunkBytes: number, tookMs: number): Throttle {
   const items = records.reduce(
-    (sum, { key, value }) => sum + (isFinishedKey(key) ? value.length / FINISHED_REQUEST_BYTES : 1),
+    (sum, { key, value }) => sum + (hasType(key, 'finished') ? value.length / FINISHED_REQUEST_BYTES : 1),
     0,
   );
   const delayMs = (1_000 * items) / THROTTLED_ITEMS_PER_SECOND - tookMs;

@@ -41,9 +41,9 @@ export function recordKey(key: RecordKey): Uint8Array {
   }
 }
 
-/** Whether the record with this encoded key is a batch of finished requests. */
-export function isFinishedKey(key: Uint8Array): boolean {
-  return key[0] === TAGS.finished;
+/** Whether the record with this encoded key has this type. */
+export function hasType(key: Uint8Array, type: StateRecord['type']): boolean {
+  return key[0] === TAGS[type];
 }
 
 /** Encodes a record as a key and a value. */
