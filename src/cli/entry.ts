@@ -50,8 +50,6 @@ function handleClosedOutput(words: readonly string[]): void {
 export async function main(): Promise<void> {
   const words = await normalised(process.argv.slice(2));
   handleClosedOutput(words);
-  // All work and all output have ended by then. A natural exit would first take the heap apart.
-  process.once('beforeExit', () => process.exit());
   process.exitCode = await runProgram(words, {
     out: (text) => {
       process.stdout.write(`${text}\n`);
@@ -66,4 +64,6 @@ export async function main(): Promise<void> {
     connect: async (endpoints, timeoutMs, tls, bearer, notice = err) =>
       (await import('./connection/connect.js')).connect(endpoints, timeoutMs, tls, bearer, notice),
   });
+  // All output has ended by then. A natural exit would first take the heap apart.
+  process.once('beforeExit', () => process.exit());
 }
