@@ -21,6 +21,7 @@ import { halfway } from './workloads/halfway.js';
 import { growth } from './workloads/growth.js';
 import { million } from './workloads/million.js';
 import { lostDisk } from './workloads/repair.js';
+import { reads } from './workloads/reads.js';
 import { schedules } from './workloads/schedules.js';
 import { steady } from './workloads/steady.js';
 import { watchers } from './workloads/watchers.js';
@@ -41,6 +42,7 @@ const WORKLOADS = {
   'lost-disk': lostDisk,
   bulk,
   command,
+  reads,
   'dead-holder': deadHolder,
   schedules,
   group,
@@ -66,7 +68,7 @@ Columns in µs are the CPU time of all threads per cycle (per lease in expiry).
 A load of 64 × 1 is 64 clients with 1 cycle in flight each. The system fencepost is the TypeScript client.
 A fleet's connections are all TCP connections that the machine opened or tried in a phase, including its start or fault.
 The benchmark's own probes of starting nodes add about a thousand to a start or a rolling restart on slow hosts.
-The workloads group, million, growth and lost-disk measure one build only.`;
+The workloads group, million, growth, lost-disk and reads measure one build only.`;
 
 const options = optionsOrExit();
 const systems = await findSystems(options).catch((error) => {

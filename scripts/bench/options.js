@@ -29,6 +29,7 @@ const WORKLOADS = [
   'lost-disk',
   'bulk',
   'command',
+  'reads',
   'guards',
 ];
 
@@ -52,13 +53,14 @@ Workloads: ${DEFAULT_WORKLOADS.join(', ')}.
 All of these run by default, and growth includes watchers. These run only when they are named: million-memory, guards,
 dead-holder (with a crash grace), halfway (one node half broken; needs root), lost-disk (the repair of a wiped node),
 schedules (idle ones beside as many waiters),
-command (the time of get and run), bulk (list, backup, restore, restart and repair with many leases, and what such
+command (the time of get and run), reads (lists, watches, the history and the schedules through each interface),
+bulk (list, backup, restore, restart and repair with many leases, and what such
 upkeep costs the clients), and the fleets of idle clients: fleet (holders and waiters),
 fleet-watch (watchers) and fleet-lifelines (TypeScript or Go with a crash grace, also behind nginx).
 
   --systems NAME,…       some of ${DEFAULT_SYSTEMS.join(', ')} (default: all);
                          fencepost is the TypeScript client; go, python and java run in jobs, cycles, contended,
-                         outage, dead-holder, halfway and the fleets, go also in quiet;
+                         outage, dead-holder, halfway, reads and the fleets, go also in quiet;
                          unary (stock gRPC) runs only in cycles;
                          kazoo (ZooKeeper from Python) runs in cycles and contended, and only if it is named
   --settings NAME,…      for jobs, cycles, quiet, open-loop and contended: local, which is plain loopback, and network,

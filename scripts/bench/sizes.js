@@ -30,6 +30,8 @@ const FULL = {
     { leases: 100_000, runs: 3 },
     { leases: 1_000_000, runs: 1 },
   ],
+  /** A node keeps only the latest changes for its watches. */
+  reads: { leases: 100_000, changes: 10_000, tenures: 100_000, schedules: 5_000 },
   schedules: { count: 10_000, idleMs: 20_000 },
   /** A larger storm has a longer TTL, because its holder must renew the leases until all are granted. */
   storms: [
@@ -75,6 +77,7 @@ export const SIZES = {
     halfway: { faultMs: 3_000, afterStopMs: 500 },
     lostDisk: { leases: 500 },
     bulk: [{ leases: 500, runs: 1 }],
+    reads: { leases: 500, changes: 100, tenures: 200, schedules: 5 },
     schedules: { count: 5, idleMs: 1_500 },
     storms: [{ leases: 500, ttlMs: 3_000 }],
     liveLeases: { few: 10, many: 500 },

@@ -84,6 +84,17 @@ const COMMANDS = {
   /** @param {Parameters<typeof pulse>[1]} cycle */
   pulse: async (cycle) => pulse(firstClient(), cycle),
 
+  /** @param {{ name: string }} prefix */
+  list: async ({ name }) => ({ count: (await Array.fromAsync(firstClient().list(name))).length }),
+
+  /** @param {{ revision: string, events: number }} changes the first of them, and their number */
+  async replay({ revision, events }) {
+    let count = 0;
+    for await (const { changes } of firstClient().observe('', { from: BigInt(revision) }))
+      if ((count += changes.length) >= events) break;
+    return { count };
+  },
+
   countLost: async () => held.filter(({ state }) => state === 'lost').length,
 };
 

@@ -106,6 +106,14 @@ async def pulse(client: fencepost.AsyncClient, name: str, filler: str) -> None:
         await lease.release()
 
 
+async def replay(client: fencepost.AsyncClient, revision: int, events: int) -> int:
+    count = 0
+    async with contextlib.aclosing(client.observe(from_revision=revision)) as watch:
+        while count < events:
+            count += len((await anext(watch)).changes)
+    return count
+
+
 def connect(target: dict[str, Any]) -> list[fencepost.AsyncClient]:
     tls = None
     if pem := target.get("tls"):
@@ -127,6 +135,10 @@ async def run(command: str, argument: dict[str, Any]) -> dict[str, float] | None
         case "join":
             member = run_member(connect(argument)[0], argument["name"], argument["watches"], argument["ttlMs"] / 1000)
             members.append(asyncio.create_task(member))
+        case "list":
+            return {"count": len([domain async for domain in clients[0].list(argument["name"])])}
+        case "replay":
+            return {"count": await replay(clients[0], int(argument["revision"]), argument["events"])}
         case "tally":
             return tally
         case "keep":

@@ -49,7 +49,7 @@ export async function openLoop(client, { perSecond, ms = Infinity }, stop) {
   const cycles = [];
   const start = performance.now();
   for (let due = start; due < start + ms && !stop.aborted; due += 1_000 / perSecond) {
-    while (performance.now() < due) await sleep(due - performance.now());
+    while (performance.now() < due) await sleep(Math.max(0, due - performance.now()));
     cycles.push(cycle(client.acquire(`bench/${cycles.length}`), due, latencies).catch((error) => errors.push(error)));
   }
   await Promise.all(cycles);

@@ -54,7 +54,7 @@ export async function findSystems({ systems, against, workloads, settings }) {
 
   for (const { name, driver } of found.builds)
     found.fleets.push({ name, driver, start: (setup) => current.start(setup) });
-  for (const [client, driverOf] of runs(['jobs', 'cycles', 'quiet', 'contended', 'halfway', ...FLEETS])
+  for (const [client, driverOf] of runs(['jobs', 'cycles', 'quiet', 'contended', 'halfway', 'reads', ...FLEETS])
     ? Object.entries(DRIVERS)
     : []) {
     for (const build of builds) {

@@ -6,7 +6,7 @@ import { cpuMeter, residentMB } from '../usage.js';
 
 const REPLICAS = 3;
 /** No run of this schedule falls into a benchmark, except on one night in four years. */
-const IDLE = { cron: '0 0 29 2 *', timeZone: 'Europe/Berlin' };
+export const RARE_SCHEDULE = { cron: '0 0 29 2 *', timeZone: 'Europe/Berlin' };
 const LONE_EVERY_MS = 250;
 /** The domains that begin to wait together. */
 const BATCH = 250;
@@ -16,7 +16,7 @@ const BATCH = 250;
 
 /** @type {readonly Kind[]} */
 const KINDS = [
-  { name: 'schedules', hold: false, wait: (client, domain) => client.schedule(domain, IDLE, () => undefined) },
+  { name: 'schedules', hold: false, wait: (client, domain) => client.schedule(domain, RARE_SCHEDULE, () => undefined) },
   { name: 'waiters', hold: true, wait: (client, domain) => client.acquire(domain, { waitMs: Infinity }) },
   { name: 'empty cluster', hold: false },
 ];

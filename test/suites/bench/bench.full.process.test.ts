@@ -89,6 +89,15 @@ if (process.env['FENCEPOST_BENCH_SYSTEMS'] === 'all') {
     expect(output.match(/\| fencepost +\| 1 +\| 0 /g), output).toHaveLength(6);
   });
 
+  test('the benchmark measures each read through each interface', async () => {
+    const output = await bench('reads --systems fencepost', {});
+
+    expect(
+      ['fencepost', 'command', 'HTTP'].map((system) => countRows(output, system)),
+      output,
+    ).toEqual([4, 8, 4]);
+  });
+
   test('the benchmark measures the commands of the server archive', async () => {
     const output = await bench('command --systems fencepost', {});
 

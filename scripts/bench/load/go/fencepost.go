@@ -46,6 +46,18 @@ func openFencepost(endpoints []string, secure *tls.Config) (recipe, error) {
 			}
 			return err
 		},
+		list: func(prefix string) (int64, error) {
+			listing, err := client.List(ctx, prefix)
+			return int64(len(listing.Domains)), err
+		},
+		replay: func(revision, events int64) (count int64, err error) {
+			for item, err := range client.Observe(ctx, "", revision) {
+				if count += int64(len(item.Changes)); err != nil || count >= events {
+					return count, err
+				}
+			}
+			return count, nil
+		},
 		job: job(fencedUpdate),
 		columnJob: job(func(db *pgxpool.Pool, lease *fencepost.Lease) error {
 			return checkedUpdate(db, lease.Info().Domain, lease.Info().Token)

@@ -33,6 +33,10 @@ type (
 
 // A recipe is the best usual way to take a lock with a fencing token from one system. Each has its own connections.
 type recipe struct {
+	// list and replay return the number of domains and of changes that they have read.
+	list   func(prefix string) (int64, error)
+	replay func(revision, events int64) (int64, error)
+
 	// acquire takes a free lock, and fails if it is held.
 	acquire acquireFunc
 	// queue waits for a lock in order of arrival. The unary client lacks it.
@@ -70,6 +74,7 @@ type argument struct {
 	Address   string
 	Watchers  int
 	Events    int64
+	Revision  int64 `json:",string"`
 	Filler    string
 
 	// These describe a member of a fleet.
@@ -124,6 +129,12 @@ func (p *process) run(command string, arg argument) (result any, err error) {
 		return closedLoop(clients, arg)
 	case "openLoop":
 		return openLoop(p.clients[0], arg)
+	case "list":
+		count, err := p.clients[0].list(arg.Name)
+		return map[string]int64{"count": count}, err
+	case "replay":
+		count, err := p.clients[0].replay(arg.Revision, arg.Events)
+		return map[string]int64{"count": count}, err
 	case "join":
 		return nil, p.fleet.join(arg)
 	case "tally":

@@ -24,7 +24,8 @@ final class Load {
 
   private record Argument(
       List<List<String>> endpoints, Tls tls, int inFlight, Double count, Double ms, boolean contended,
-      String name, boolean watches, long ttlMs, String bearerToken, String database, String filler) {}
+      String name, boolean watches, long ttlMs, String bearerToken, String database, String filler,
+      long revision, int events) {}
 
   private record Request(int id, String command, Argument argument) {}
 
@@ -59,6 +60,12 @@ final class Load {
         var client = connect(argument.endpoints().getFirst(), argument);
         new Member(client, argument.name(), argument.watches(), Duration.ofMillis(argument.ttlMs())).start();
       }
+      case "list" -> {
+        return Map.of("count", clients.getFirst().list(argument.name()).domains().size());
+      }
+      case "replay" -> {
+        return Map.of("count", replay(clients.getFirst(), argument.revision(), argument.events()));
+      }
       case "tally" -> {
         return Member.tally();
       }
@@ -70,6 +77,14 @@ final class Load {
       default -> throw new IllegalArgumentException("unknown command " + command);
     }
     return Map.of();
+  }
+
+  private static int replay(FencepostClient client, long revision, int events) throws InterruptedException {
+    int count = 0;
+    try (var watch = client.observe("", revision)) {
+      while (count < events) count += watch.next().changes().size();
+    }
+    return count;
   }
 
   private static FencepostClient connect(List<String> endpoints, Argument argument) {
