@@ -7,8 +7,9 @@ export const TIME_FORM = '03:12, "yesterday 11pm", "2026-05-04 03:12 UTC", "May 
 export function formatTime(unixMs: number): string {
   const offsetMs = localOffsetMs(unixMs);
   const local = new Date(unixMs + offsetMs).toISOString().replace('T', ' ');
+  if (offsetMs === 0) return local;
   const offset = (offsetMs < 0 ? '-' : '+') + new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
-  return offsetMs === 0 ? local : local.replace('Z', offset);
+  return local.replace('Z', offset);
 }
 
 /** Returns the offset from UTC of the zone that `TZ` selects. */
