@@ -110,8 +110,6 @@ async function compare(session, setting, suffix, orders) {
     await session.attempt(`${system.name}, warm-up`, async () => {
       const rig = new Rig(system, await system.start({ setting }));
       await rig.warmUp(size.wideWarmUp);
-      for (const { clients, measure } of measurements)
-        await rig.connected(() => measure(rig, size.loadWarmUpMs), clients);
       for (const measurement of measurements) {
         const key = `${measurement.table}, ${measurement.load}`;
         const row = { ...measurement, rig, name: `${key}, ${measurement.system ?? system.name}` };
@@ -135,6 +133,8 @@ async function takeTurns(session, rows, suffix) {
   const turnMs = (size.windowMs * (windows ?? 1)) / turnsPerRun;
   const rigs = new Set(rows.map(({ rig }) => rig));
   for (const rig of rigs) await rig.connect(clients);
+  // V8 shrinks the heap of an idle process. An earlier warm-up would therefore favour the system that started last.
+  for (const { rig, measure } of rows) await measure(rig, size.loadWarmUpMs);
   await session.alternate(
     rows,
     async ({ rig, table, load, system = rig.name, measure }, turn) => {
