@@ -22,6 +22,8 @@ function ownCacheFolder(): string | undefined {
 }
 
 const cacheFolder = ownCacheFolder();
-if (cacheFolder !== undefined) enableCompileCache(`${cacheFolder}/fencepost/compiled`);
+// Node caches only the functions that a file's first use has run, so commands that share a file need separate caches.
+const command = /^[a-z-]{1,20}$/.exec(process.argv[2] ?? '')?.[0] ?? 'other';
+if (cacheFolder !== undefined) enableCompileCache(`${cacheFolder}/fencepost/compiled/${command}`);
 const { main } = createRequire(import.meta.url)('../command/entry.cjs') as typeof import('./entry.js');
 await main();

@@ -19,7 +19,7 @@ function homeWithCache(): { home: string; cache: string } {
 
 it("the command keeps its compiled code in the user's cache folder", async () => {
   const files = await filesAfterCommand(homeWithCache().home);
-  expect(files).toContainEqual(expect.stringMatching(/^\.cache\/fencepost\/compiled\/[^/]+\/\w+$/));
+  expect(files).toContainEqual(expect.stringMatching(/^\.cache\/fencepost\/compiled\/version\/[^/]+\/\w+$/));
 });
 
 it('the command writes nothing into a home without a cache folder, which may be a data directory', async () => {
