@@ -1,4 +1,4 @@
-import type { Call, Header } from '../../base/api.js';
+import type { Call, Header, GetStatusAnswer } from '../../base/api.js';
 import type { ResponseTo } from '../../client/rpc/open-call.js';
 import type { Observation } from '../../client/watch/observe.js';
 
@@ -20,4 +20,11 @@ export interface Cluster {
   /** Streams the changes under `prefix` from revision `from`, or from now if `from` is undefined. */
   observe(prefix: string, from: bigint | undefined): AsyncIterable<Observation>;
   close(): void;
+}
+
+/** Asks for the responding node's status. The caller need not await the result. */
+export function requestStatus(cluster: Cluster): Promise<GetStatusAnswer> {
+  const status = cluster.call({ type: 'getStatus' }).then(({ answer }) => answer);
+  status.catch(() => undefined);
+  return status;
 }

@@ -1,6 +1,7 @@
 import type { DomainView } from '../../base/api.js';
 import { roughDuration } from '../../base/rough-duration.js';
 import type { CommandSpec } from '../arguments/command.js';
+import { requestStatus } from '../connection/cluster.js';
 import { CLUSTER_OPTIONS, LOCAL_OPTION, readFreshness, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
@@ -31,12 +32,14 @@ then gives the remaining time of the freeze in "grantFreezeLeftMs".`,
     return await runOnCluster(input, io, async (cluster) => {
       const { answer } = await cluster.call({ type: 'get', domain, freshness });
       const { lease, leftMs, queueLength, waiters, coolDownLeftMs } = answer;
+      // A domain without a lease raises three more questions, two of which begin with the status.
+      const status = lease === undefined ? requestStatus(cluster) : undefined;
       const slots = lease === undefined ? await takenSlots(cluster, domain, freshness) : [];
       const isHeld = lease !== undefined || slots.some((slot) => slot.lease !== undefined);
       const [freezeLeftMs, schedule] = await Promise.all([
-        isHeld ? undefined : grantFreezeLeftMs(cluster, io),
+        isHeld ? undefined : grantFreezeLeftMs(cluster, io, status),
         // Only the leader describes a schedule, and a local read must work without it.
-        isHeld || freshness === 'local' ? undefined : readScheduleForHint(cluster, domain),
+        isHeld || freshness === 'local' ? undefined : readScheduleForHint(cluster, domain, status),
       ]);
       print(
         io,

@@ -2,7 +2,7 @@
 import { SCHEDULE_VERSION } from '../../base/cluster-version.js';
 import type { ScheduleView } from '../../base/schedules.js';
 import { FencepostError } from '../../client/errors.js';
-import type { Cluster } from '../connection/cluster.js';
+import { type Cluster, requestStatus } from '../connection/cluster.js';
 
 /** Returns all schedules under `prefix`, in the order of their domains. */
 export async function readSchedules(cluster: Cluster, prefix: string): Promise<ScheduleView[]> {
@@ -23,11 +23,15 @@ export async function readSchedule(cluster: Cluster, domain: string): Promise<Sc
 }
 
 /** Works like {@link readSchedule}, for a command whose result is complete without it. A failure gives undefined. */
-export async function readScheduleForHint(cluster: Cluster, domain: string): Promise<ScheduleView | undefined> {
+export async function readScheduleForHint(
+  cluster: Cluster,
+  domain: string,
+  status = requestStatus(cluster),
+): Promise<ScheduleView | undefined> {
   try {
     // Under a leader of the previous release, the read fails as retryable, which would delay the command until its timeout.
-    const { answer: status } = await cluster.call({ type: 'getStatus' });
-    const hasSchedules = (status.clusterVersion?.current ?? 0) >= SCHEDULE_VERSION;
+    const { clusterVersion } = await status;
+    const hasSchedules = (clusterVersion?.current ?? 0) >= SCHEDULE_VERSION;
     return hasSchedules ? await readSchedule(cluster, domain) : undefined;
   } catch (error) {
     if (error instanceof FencepostError) return undefined;
