@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
@@ -20,6 +21,9 @@ type endpoint struct {
 	at int
 	// turns has a limiter for each lane of [maxUnary].
 	turns [laneCount]*limiter
+	// sharingWatches counts the watches on the endpoint's links, and ownLinks those that have ever needed their own.
+	sharingWatches atomic.Int32
+	ownLinks       atomic.Uint32
 
 	// The mutex of [endpoints] guards the other fields.
 	cluster string

@@ -37,7 +37,12 @@ type exchange struct {
 
 // newExchange uses the endpoint's link. The caller must call finish.
 func (t *transport) newExchange(ctx context.Context, to *endpoint, l lane) *exchange {
-	x := &exchange{transport: t, ctx: ctx, to: to, lane: l, link: t.retain(to), sentBearer: t.bearerToken()}
+	return t.exchangeOver(ctx, to, l, t.retain(to))
+}
+
+// exchangeOver uses a link that counts the exchange among its users.
+func (t *transport) exchangeOver(ctx context.Context, to *endpoint, l lane, over *link) *exchange {
+	x := &exchange{transport: t, ctx: ctx, to: to, lane: l, link: over, sentBearer: t.bearerToken()}
 	x.sentAt = t.endpoints.now()
 	return x
 }

@@ -30,10 +30,12 @@ const (
 func (l lane) isPipelined() bool { return l != reads && l != probes }
 
 // maxUnary limits the concurrent calls of these lanes at one endpoint. A burst of reads must leave streams of the
-// connection for the renewals, and a burst of first acquires needs only one header.
-var maxUnary = map[lane]int{reads: 256, probes: 2}
+// connection for the renewals, and proxies commonly allow 100. A burst of first acquires needs only one header.
+var maxUnary = map[lane]int{reads: 64, probes: 2}
 
 const (
+	// maxSharingWatches limits the watches on an endpoint's link, for the same reason. Each further one has its own link.
+	maxSharingWatches = 16
 	// maxWrites limits the changes in flight, and likewise the joins. A renewal waits at the nodes for the writes before
 	// it, so the rest of a burst waits in the client. That wait counts towards no attempt's timeout and no safe deadline.
 	maxWrites = 256

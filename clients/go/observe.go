@@ -206,7 +206,9 @@ func (t *transport) watch(ctx context.Context, to *endpoint, request *pb.WatchRe
 	timer := limit(times.WatchFirstMessage)
 	defer func() { timer.Stop() }()
 
-	x := t.newExchange(ctx, to, reads)
+	over, leave := t.retainForWatch(to)
+	defer leave()
+	x := t.exchangeOver(ctx, to, reads, over)
 	defer x.finish()
 	stream, err := x.send("Watch", serverStream, request, time.Time{})
 	for err == nil {

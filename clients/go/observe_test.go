@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"google.golang.org/grpc"
 )
 
 // observeAll returns the observed changes as "revision:domain", and the error that ended them.
@@ -53,4 +56,28 @@ func TestObserveReportsWhatItCannotResume(t *testing.T) {
 		equal(t, seen, "7:a")
 		fails(t, err, code)
 	}
+}
+
+func TestWatchesLeaveStreamsForTheLeases(t *testing.T) {
+	t.Parallel()
+	const proxyLimit = 100
+	node := newFakeNode(t, grpc.MaxConcurrentStreams(proxyLimit))
+	node.on("Watch", watchStream(hang, changed("a", 7, 7)))
+	client := connect(t, Config{}, node)
+	ctx, stop := context.WithCancel(testContext(t))
+	var working atomic.Int64
+	wait := concurrently(t, proxyLimit+1, func(int) error {
+		for _, err := range client.Observe(ctx, "", 0) {
+			if err != nil {
+				return err
+			}
+			working.Add(1)
+		}
+		return nil
+	})
+	until(t, "all watches", func() bool { return working.Load() > proxyLimit })
+	client.mustAcquire(t, "orders", Options{})
+	equal(t, len(node.received("Watch")), proxyLimit+1)
+	stop()
+	wait()
 }

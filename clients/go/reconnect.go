@@ -27,6 +27,19 @@ func (t *transport) retain(to *endpoint) *link {
 	return l
 }
 
+// retainForWatch works like retain, but returns a new link if the endpoint's has enough watches. The caller must also call
+// leave.
+func (t *transport) retainForWatch(to *endpoint) (l *link, leave func()) {
+	if to.sharingWatches.Add(1) <= maxSharingWatches {
+		return t.retain(to), func() { to.sharingWatches.Add(-1) }
+	}
+	to.sharingWatches.Add(-1)
+	// The watch's next attempt thus starts at another IP address of the name.
+	l = t.newLink(to, to.ownLinks.Add(1), false)
+	l.users = 1
+	return l, func() {}
+}
+
 func (s *endpoints) release(at *endpoint, l *link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
