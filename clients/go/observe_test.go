@@ -77,7 +77,12 @@ func TestWatchesLeaveStreamsForTheLeases(t *testing.T) {
 	})
 	until(t, "all watches", func() bool { return working.Load() > proxyLimit })
 	client.mustAcquire(t, "orders", Options{})
-	equal(t, len(node.received("Watch")), proxyLimit+1)
+	watchesOn := map[string]int{}
+	for _, call := range node.received("Watch") {
+		if watchesOn[call.connection()]++; watchesOn[call.connection()] > proxyLimit/2 {
+			t.Fatal("the watches have taken most streams of a connection")
+		}
+	}
 	stop()
 	wait()
 }
