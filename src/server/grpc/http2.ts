@@ -11,6 +11,7 @@ import {
   rejectStream,
   wrapWrites,
 } from '../../grpc-internals/server-streams.js';
+import { PREFIX_BYTES } from '../../grpc-internals/short-cut.js';
 import { type CallAccount, type Connection, MAX_REQUEST_BYTES } from '../admission/account.js';
 import { grpcError } from './errors.js';
 
@@ -19,12 +20,17 @@ const ACCOUNT_HEADER = 'fencepost-internal-account';
 
 /** The accounts of the open streams. */
 export class CallAccounts {
-  readonly #accounts = new Map<string, CallAccount>();
+  readonly #accounts = new Map<string, { readonly account: CallAccount; readonly stream: ServerHttp2Stream }>();
   #last = 0;
 
   /** The account of a call; undefined when its stream has closed. */
   of({ metadata }: { readonly metadata: Metadata }): CallAccount | undefined {
-    return this.#accounts.get(String(metadata.get(ACCOUNT_HEADER)[0]));
+    return this.#accounts.get(idOf(metadata))?.account;
+  }
+
+  /** The HTTP/2 stream of a call; undefined when it has closed. */
+  streamOf({ metadata }: { readonly metadata: Metadata }): ServerHttp2Stream | undefined {
+    return this.#accounts.get(idOf(metadata))?.stream;
   }
 
   /** Meters the session that `inject` starts on `server`. */
@@ -47,7 +53,7 @@ export class CallAccounts {
       const id = String(++this.#last);
       const account = connection.openCall();
       headers[ACCOUNT_HEADER] = id;
-      this.#accounts.set(id, account);
+      this.#accounts.set(id, { account, stream });
       stream.once('close', () => {
         this.#accounts.delete(id);
         // grpc-js reports a stream that the client has reset like one that its own keepalive has destroyed.
@@ -58,6 +64,10 @@ export class CallAccounts {
       meterResponses(stream, account);
     });
   }
+}
+
+function idOf(metadata: Metadata): string {
+  return String(metadata.get(ACCOUNT_HEADER)[0]);
 }
 
 function meterRequests(stream: ServerHttp2Stream, account: CallAccount): void {
@@ -91,9 +101,6 @@ function meterResponses(stream: ServerHttp2Stream, account: CallAccount): void {
     return accepted;
   });
 }
-
-/** A gRPC message starts with a compression flag and a 32-bit length. */
-const PREFIX_BYTES = 5;
 
 /** Finds the boundaries of gRPC messages in the bytes of a stream, without keeping the bytes. */
 export class MessageFrames {

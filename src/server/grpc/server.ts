@@ -9,6 +9,7 @@ import {
   type ServerWritableStream,
   type UntypedHandleCall,
 } from '@grpc/grpc-js';
+import { shortCutRequests, shortCutResponses } from '../../grpc-internals/short-cut.js';
 import { type Connection, MAX_REQUEST_BYTES } from '../admission/account.js';
 import type { Method } from '../admission/call.js';
 import type { Port } from '../listener.js';
@@ -73,7 +74,12 @@ export class GrpcServer implements Port {
           method.serve(new GrpcStreamCall(raw, this.#accounts.of(raw)), raw.request);
         };
       case 'bidi':
-        return (raw: ServerDuplexStream<unknown, unknown>) => {
+        return (raw: ServerDuplexStream<Buffer, Buffer>) => {
+          const stream = this.#accounts.streamOf(raw);
+          if (stream !== undefined) {
+            shortCutRequests(raw, stream);
+            shortCutResponses(raw, stream);
+          }
           method.serve(new GrpcStreamCall(raw, this.#accounts.of(raw)), raw);
         };
     }
