@@ -1,6 +1,6 @@
 /**
  * Carries the usual messages of a bidirectional call straight between its HTTP/2 stream and its handler. grpc-js passes each
- * message through a decoder, a promise and a second stream, which takes a tenth of a leader's time if every client sends one
+ * message through a decoder, a promise and a second stream, which limits a leader if every client sends one
  * operation at a time. It still begins and ends the call, and handles all that is unusual.
  */
 import type { ServerHttp2Stream } from 'node:http2';
