@@ -23,6 +23,7 @@ const TESTS_OF = {
   'pending-socket.ts': ['test/grpc-internals/pending-socket.io.test.ts'],
   'resolver.ts': ['test/transport/resolver.io.test.ts'],
   'server-streams.ts': ['test/server/admission/backlog.io.test.ts', 'test/server/admission/lifeline.io.test.ts'],
+  'short-cut.ts': ['test/grpc-internals/short-cut.io.test.ts', 'test/server/pipeline/service.io.test.ts'],
   'status-text.ts': [
     'test/client/rpc/unary-channel.io.test.ts',
     'test/server/tls.system.test.ts',
