@@ -18,7 +18,7 @@ const PACKAGES = ['pg-boss', 'graphile-worker'];
 
 export function installPeers() {
   const latest = PACKAGES.map((name) => `${name}@latest`);
-  execFileSync(...npm(['install', '--prefix', FOLDER, '--no-audit', '--no-fund', '--silent', ...latest]), {
+  execFileSync(...npm(['install', '--prefix', FOLDER, '--no-audit', '--no-fund', '--loglevel=error', ...latest]), {
     cwd: root,
     stdio: 'inherit',
   });
