@@ -9,7 +9,7 @@ import type { HoldsState } from '../holds/state.js';
 const ENTRY_OVERHEAD = 32;
 
 /** The parts of a member's state that follow from a snapshot. */
-export interface BuiltState {
+export interface BuiltSnapshot {
   readonly lease: State;
   readonly holds: HoldsState;
 }
@@ -27,9 +27,9 @@ export interface IncomingSnapshot {
   /** The sequence number of the final chunk, once it has arrived. */
   last: number | undefined;
   /** Builds the state in steps, once the last chunk is staged. */
-  loading: Steps<BuiltState> | undefined;
+  loading: Steps<BuiltSnapshot> | undefined;
   /** The result of `loading`. */
-  state: BuiltState | undefined;
+  state: BuiltSnapshot | undefined;
 }
 
 /** A snapshot that is being sent, or was just sent. */

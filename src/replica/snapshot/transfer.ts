@@ -15,7 +15,7 @@ import { loadHolds } from '../holds/state.js';
 import { snapshotRevision } from '../revisions/mapping.js';
 import type { Context } from '../state.js';
 import type { SnapshotChunk } from '../types.js';
-import type { BuiltState, IncomingSnapshot } from './state.js';
+import type { BuiltSnapshot, IncomingSnapshot } from './state.js';
 
 /** After a snapshot is sent, the log that follows it is kept for at least this many maximum election timeouts. */
 const KEEP_BEHIND = 2;
@@ -110,7 +110,7 @@ export function chunkStaged(context: Context, request: number, sequence: number)
   return loadSnapshot(context);
 }
 
-function* buildState({ genesis }: Context, incoming: IncomingSnapshot): Steps<BuiltState> {
+function* buildState({ genesis }: Context, incoming: IncomingSnapshot): Steps<BuiltSnapshot> {
   const revision = snapshotRevision(genesis.numbering, incoming.meta.index, incoming.summary);
   const lease = yield* loadInSteps(incoming.summary, genesis.numbering, revision, incoming.records);
   return { lease, holds: yield* loadHolds(lease) };
@@ -149,7 +149,7 @@ export function chunksEnded(context: Context, from: Member): void {
 }
 
 /** Removes the staged snapshot that the Raft core has accepted. Returns its state and the number of its records. */
-export function takeStaged({ snapshot }: Context, meta: SnapshotMeta): { state: BuiltState; records: number } {
+export function takeStaged({ snapshot }: Context, meta: SnapshotMeta): { state: BuiltSnapshot; records: number } {
   const { incoming } = snapshot;
   assert(
     incoming?.state !== undefined && incoming.meta.index === meta.index && incoming.meta.term === meta.term,
