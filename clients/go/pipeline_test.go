@@ -198,7 +198,7 @@ func TestALaneTakesAnotherStreamOnlyWhenItsOwnIsFull(t *testing.T) {
 }
 
 func TestBurstsUseOneConnectionAndNeverDelayARenewal(t *testing.T) {
-	const burst = 100
+	burst := maxUnary[reads]
 	onBothPaths(t, func(t *testing.T, node *fakeNode) {
 		client := connect(t, Config{CallTimeout: patience}, node)
 		lease := client.mustAcquire(t, "a", Options{})
