@@ -26,6 +26,23 @@ const IN_PLACE = {
   },
 };
 
+const EXPORT_GETTER = /^Object\.defineProperty\(exports, "(\w+)", \{[^}]*return (\w+);\s*\}\s*\}\);$/gm;
+
+/**
+ * @type {import('rolldown').Plugin} The bundler exports through getters, in case that a variable changes. For functions and
+ * constants, that would only add a call to each use in another file, of which a node makes a hundred for each lease.
+ */
+const PLAIN_EXPORTS = {
+  name: 'plain-exports',
+  renderChunk(code) {
+    const declarations = code.matchAll(/^(?:const|(?:async )?function\*?) (\w+)/gm);
+    const constants = new Set(Array.from(declarations, ([, name]) => name));
+    return code.replaceAll(EXPORT_GETTER, (getter, exported, /** @type {string} */ local) =>
+      constants.has(local) ? `exports.${exported} = ${local};` : getter,
+    );
+  },
+};
+
 /**
  * @param {string} folder below `dist`
  * @param {(name: string, importer: string) => boolean} includes is asked about each import of a package
@@ -37,7 +54,7 @@ async function bundle(folder, includes) {
     // The input is JavaScript. The root's tsconfig.json names projects that a partial copy of the repository lacks.
     tsconfig: false,
     external: (id, importer = '') => !id.startsWith('.') && !isAbsolute(id) && !includes(id, importer),
-    plugins: [IN_PLACE],
+    plugins: [IN_PLACE, PLAIN_EXPORTS],
     output: {
       dir: join(DIST, folder),
       cleanDir: true,
