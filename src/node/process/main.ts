@@ -1,6 +1,7 @@
 /** Runs a node as a process: signal handling and exit codes. */
 import { execFile } from 'node:child_process';
 import { randomInt } from 'node:crypto';
+import { setFlagsFromString } from 'node:v8';
 import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
 import { seedHashes } from '../../base/collections/hash.js';
 import { isDiskFault } from '../../storage/database.js';
@@ -28,6 +29,17 @@ export const EXIT = {
   disk: 74,
 } as const;
 
+/**
+ * With a million leases, a full collection slows the main thread for seconds, which on a busy host can cost the leader its
+ * office. By default, the buffers of one repair or backup start several. These flags let them wait until the memory has doubled.
+ */
+const COLLECTOR_FLAGS = [
+  // After a quiet period, V8 would collect as soon as the heap has grown by a tenth.
+  '--heap-growing-percent=100',
+  // Buffers would have a limit of their own, which does not grow with the heap.
+  '--external-memory-accounted-in-global-limit',
+];
+
 const NO_ACCESS = 'this user may not read and write the data directory';
 
 /**
@@ -42,6 +54,7 @@ export async function runNode(config: StartConfig, warnings: readonly string[], 
   // LevelDB takes no mode for its files, and the data directory itself may belong to another user.
   process.umask(NOT_OWNER);
   seedHashes(randomInt(2 ** 32));
+  for (const flag of COLLECTOR_FLAGS) setFlagsFromString(flag);
   const log = createLog(config.logLevel, { node: config.nodeId });
   let finish: (ending: Ending) => void = () => undefined;
   const nextEnding = (): Promise<Ending> =>
