@@ -1,6 +1,6 @@
 /** The job queues that the outbox is compared with. They are no dependencies, so their latest releases go into `.cache`. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,6 +17,7 @@ const PACKAGES = ['pg-boss', 'graphile-worker'];
  */
 
 export function installPeers() {
+  mkdirSync(join(root, FOLDER), { recursive: true });
   const latest = PACKAGES.map((name) => `${name}@latest`);
   execFileSync(...npm(['install', '--prefix', FOLDER, '--no-audit', '--no-fund', '--loglevel=error', ...latest]), {
     cwd: root,
