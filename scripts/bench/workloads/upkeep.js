@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Load } from '../load/load.js';
 import { metricOf, repairWiped, UPKEEP_LIMIT_MS } from '../operators/fencepost.js';
+import { stopProcess } from '../processes.js';
 import { format } from '../results.js';
 
 /** @typedef {import('../systems/cluster.js').Server} Server */
@@ -18,7 +19,7 @@ const SCRAPE_MS = 500;
  * @param {import('../operators/fencepost.js').FencepostOperator} operator
  * @param {number} leases the number that its cluster has
  */
-export async function upkeep(session, { name, cluster, driver, command }, leases) {
+export async function upkeep(session, { name, cluster, driver, command, restart }, leases) {
   const { size, results } = session;
   const [holder, caller] = [new Load(driver), new Load(driver)];
   for (const load of [holder, caller]) await load.connect(cluster.servers);
@@ -43,14 +44,17 @@ export async function upkeep(session, { name, cluster, driver, command }, leases
   await measure('backup from the leader', () => command(['snapshot', 'save', join(cluster.home, 'backup')], [leader]));
   const repaired = await followerOf(cluster);
   await measure('repair of a wiped follower', () => repairWiped(repaired));
-  // The next scrub of the others is up to half an hour away, but a node that has just started scrubs soon.
+  // The next scrub is up to half an hour away, unless the node has just started. The repaired node's first scrub found an empty store.
+  await stopProcess(repaired.child);
+  await restart(repaired);
   await cluster.withClient(async (client) => {
     const statuses = await client.status();
     const own = statuses.find(({ endpoint }) => endpoint === repaired.address);
     if (own?.type !== 'answered') throw new Error('the repaired node does not respond');
     await client.transferLeadership(own.status.node);
   });
-  await measure('scrub of the leader', () => untilAbove(repaired, 'fencepost_scrubs_total', 0));
+  const scrubs = await metricOf(repaired, 'fencepost_scrubs_total');
+  await measure('scrub of the leader', () => untilAbove(repaired, 'fencepost_scrubs_total', scrubs));
   await measure('rewrite of a follower', async () => rewrite(await followerOf(cluster)));
   await measure('rewrite of the leader', async () => rewrite(await cluster.leader()));
 }
