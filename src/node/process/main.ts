@@ -30,8 +30,8 @@ export const EXIT = {
 } as const;
 
 /**
- * With a million leases, a full collection slows the main thread for seconds, which on a busy host can cost the leader its
- * office. By default, the buffers of one repair or backup start several. These flags let them wait until the memory has doubled.
+ * With a million leases, a full garbage collection slows the main thread for seconds, which can cause an election on a busy
+ * host. By default, the buffers of one repair cause several such collections. These flags make full collections rarer.
  */
 const COLLECTOR_FLAGS = [
   // After a quiet period, V8 would collect as soon as the heap has grown by a tenth.
