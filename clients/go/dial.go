@@ -9,15 +9,12 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 )
 
 // This file sets up the connection of a link, and explains why that has failed.
-
-const dialTimeout = 10 * time.Second
 
 // A mismatch means that the endpoint speaks another protocol than the client.
 type mismatch string
@@ -33,7 +30,7 @@ const (
 
 // dialer opens the connections of one link, and records their errors there.
 type dialer struct {
-	*settings
+	*transport
 	link *link
 	// noTCPKeepAlive is true for a lifeline, which the kernel must not close during a partition.
 	noTCPKeepAlive bool
@@ -43,6 +40,7 @@ type dialer struct {
 func (d *dialer) record(err error) error {
 	if err == nil {
 		d.link.setupErr.Store(nil)
+		d.link.dialledAt.Store(int64(d.endpoints.now()))
 	} else {
 		d.link.setupErr.Store(&err)
 	}
@@ -70,7 +68,7 @@ func (d *dialer) dialInTurn(ctx context.Context, address string) (conn net.Conn,
 }
 
 func (d *dialer) dial(ctx context.Context, address string) (net.Conn, error) {
-	tcp := &net.Dialer{Timeout: dialTimeout}
+	tcp := &net.Dialer{}
 	if d.noTCPKeepAlive {
 		tcp.KeepAlive = -1
 	}

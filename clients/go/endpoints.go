@@ -89,6 +89,10 @@ func (s *endpoints) spread() time.Duration {
 	return ask(s, func(p *connectionPolicy, _ time.Duration) time.Duration { return p.spread() })
 }
 
+func (s *endpoints) awaitsHandshakes() bool {
+	return ask(s, func(p *connectionPolicy, _ time.Duration) bool { return p.awaitsHandshakes() })
+}
+
 // seenRevision returns the highest revision in any header, or 0 before the first header.
 func (s *endpoints) seenRevision() int64 {
 	s.mu.Lock()

@@ -50,6 +50,31 @@ func TestANewClientKeepsItsSlowConnections(t *testing.T) {
 	equal(t, len(connectionsOf(first.received("Get"))), 1)
 }
 
+func TestALargeFleetKeepsAConnectionThatAwaitsItsFirstResponse(t *testing.T) {
+	first, second := crowdedNodes(t)
+	client := connect(t, Config{}, first, second)
+	client.mustAcquire(t, "a", Options{})
+	set := client.transport.endpoints
+	// The time spent in the node's backlog would otherwise count as the silence of an established connection.
+	set.tell(func(p *connectionPolicy, now time.Duration) {
+		slow := set.all[1].link
+		slow.respondedAt = longAgo
+		equal(t, slow.mayBeQueued(p, now+2*times.CrowdedHandshake), true)
+		equal(t, slow.mayBeQueued(p, now+times.MaxCrowdedHandshake), false)
+		equal(t, set.all[0].link.mayBeQueued(p, now), false)
+	})
+}
+
+func TestALargeFleetKeepsItsStreamAfterAShortTimeout(t *testing.T) {
+	t.Parallel()
+	first, second := crowdedNodes(t)
+	first.on("Acquire", hang, crowded(grant))
+	second.on("Acquire", hang)
+	client := connectWithTimeouts(t, Config{}, first, second)
+	client.mustAcquire(t, "a", Options{TTL: 3 * time.Second, Wait: Forever})
+	equal(t, len(first.received("Pipeline")), 1)
+}
+
 // closeAsSpare runs the idle timer of an endpoint's link, as if the link had long been unused.
 func (c *testClient) closeAsSpare(at int) {
 	set, spare := c.transport.endpoints, c.linkTo(at)

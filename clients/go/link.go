@@ -26,6 +26,8 @@ const (
 	// windowBytes is the fixed size of HTTP/2's windows. To size them itself, gRPC sends a ping after almost every
 	// response, which costs the nodes a tenth of their CPU time.
 	windowBytes = 1 << 20
+	// readBufferBytes replaces gRPC's 32 KiB, which would be a third of all that a new client allocates.
+	readBufferBytes = 8 << 10
 )
 
 // link is one gRPC connection.
@@ -36,6 +38,8 @@ type link struct {
 	pipeline pipeline
 	// setupErr is the error of the last dial or handshake, or nil. gRPC passes on only its text.
 	setupErr atomic.Pointer[error]
+	// dialledAt is the time of the policy at which TCP's handshake has succeeded, or 0.
+	dialledAt atomic.Int64
 
 	// The mutex of [endpoints] guards the other fields, whose times are those of the policy.
 	openedAt, usedAt, respondedAt time.Duration
@@ -49,7 +53,7 @@ type link struct {
 func (t *transport) newLink(to *endpoint, turn uint32, isLifeline bool) *link {
 	l := &link{turn: turn, openedAt: t.endpoints.now(), respondedAt: longAgo}
 	l.pipeline.transport, l.pipeline.endpoint, l.pipeline.link = t, to, l
-	setup := &dialer{settings: &t.settings, link: l, noTCPKeepAlive: isLifeline}
+	setup := &dialer{transport: t, link: l, noTCPKeepAlive: isLifeline}
 	// The connection policy gives up a slow handshake, except for that of a lifeline.
 	handshakeLimit := times.MaxCrowdedHandshake
 	pings := keepalive.ClientParameters{Time: times.Keepalive, Timeout: times.KeepaliveTimeout}
@@ -65,6 +69,7 @@ func (t *transport) newLink(to *endpoint, turn uint32, isLifeline bool) *link {
 		grpc.WithStaticStreamWindowSize(windowBytes),
 		grpc.WithStaticConnWindowSize(windowBytes),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
+		grpc.WithReadBufferSize(readBufferBytes),
 		grpc.WithNoProxy(),
 		grpc.WithDisableRetry(),
 	)

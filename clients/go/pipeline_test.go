@@ -166,7 +166,7 @@ func TestBatchesAreFullButWithinTheLimitsOfANode(t *testing.T) {
 }
 
 func TestEachOperationOfAStreamTimesOutByItself(t *testing.T) {
-	s := offlineStream(&pipeline{transport: &transport{}})
+	s := offlineStream(&pipeline{transport: newTransport(settings{addresses: []string{"offline"}}, nil)})
 	var ops []*operation
 	s.locked(func() {
 		s.expiry = s.after(Forever, s.expire)

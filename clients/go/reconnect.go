@@ -144,7 +144,7 @@ func (x *exchange) judgeLink(p *connectionPolicy, now time.Duration, failure *Er
 	case reasonFor(failure) != noResponse:
 		x.link.respondedAt = now
 		return p.responded(now, at, attempt, failure.Code)
-	case hasTimedOut(failure) && x.awaitsFirstHeader(now):
+	case hasTimedOut(failure) && x.link.mayBeQueued(p, now):
 		return keep
 	case hasTimedOut(failure) && x.link.isConnecting():
 		return p.stalled(now, at, attempt)
@@ -157,11 +157,18 @@ func (x *exchange) judgeLink(p *connectionPolicy, now time.Duration, failure *Er
 	return p.broke(now, at)
 }
 
-// awaitsFirstHeader keeps a slow link of a new client, which may belong to a large fleet. Such a fleet would otherwise dial
-// faster than the nodes accept. With one endpoint, only a new connection leaves a frozen node. It needs the mutex of
-// [endpoints].
-func (x *exchange) awaitsFirstHeader(now time.Duration) bool {
-	return x.endpoints.revision == 0 && len(x.addresses) > 1 && now-x.link.openedAt < times.CrowdedHandshake
+// mayBeQueued reports whether a link without any response may merely wait behind those of a large fleet. Its replacement
+// would wait at the end of the same queue. A new client does not know the size of its fleet yet. With one endpoint, only
+// a new connection leaves a frozen node. It needs the mutex of [endpoints].
+func (l *link) mayBeQueued(p *connectionPolicy, now time.Duration) bool {
+	if l.respondedAt != longAgo || len(p.endpoints) == 1 || (p.hasMetNode && !p.isCrowded()) {
+		return false
+	}
+	// After TCP's handshake, the node pays for the connection even if the client has closed it.
+	if dialledAt := time.Duration(l.dialledAt.Load()); dialledAt > 0 {
+		return now-dialledAt < times.MaxCrowdedHandshake
+	}
+	return !p.hasMetNode && now-l.openedAt < times.CrowdedHandshake
 }
 
 func hasTimedOut(failure *Error) bool {
@@ -186,6 +193,8 @@ func (x *exchange) whenOverdue(r *rpc) (stop func() bool) {
 // reportRenewal precedes each renewal.
 func (t *transport) reportRenewal(to *endpoint) {
 	t.endpoints.tell(func(p *connectionPolicy, now time.Duration) {
-		to.carryOut(p.renewing(now, to.at, to.link != nil && to.link.isConnecting()))
+		if to.link == nil || !to.link.mayBeQueued(p, now) {
+			to.carryOut(p.renewing(now, to.at, to.link != nil && to.link.isConnecting()))
+		}
 	})
 }

@@ -178,7 +178,10 @@ func (s *stream) expire() {
 			s.expireBy(op.deadline)
 		default:
 			s.abandon(op, silence(op.timeout))
-			s.retireSilent()
+			// A busy node would pay more for a new stream than for the operation.
+			if op.timeout >= times.CrowdedSilence || !s.owner.transport.endpoints.awaitsHandshakes() {
+				s.retireSilent()
+			}
 		}
 	}
 }

@@ -168,12 +168,15 @@ export class ConnectionPolicy {
     this.#hasMetNode = true;
     this.#leader = header.leader;
     endpoint.node = header.node;
+    const pace = Math.ceil(header.paceMs / TICK_MS);
+    // An overloaded cluster may have no leader, and needs its clients to slow down most of all.
+    this.#pace = Math.max(pace, this.#pace);
     if (header.leader !== '') {
       endpoint.leader = header.leader;
       endpoint.quietTicks = 0;
       endpoint.hasLackedLeader = false;
       // The pace falls gradually, because a node that has few clients may be about to get all of them.
-      this.#pace = Math.max(Math.ceil(header.paceMs / TICK_MS), Math.ceil(this.#pace / 2));
+      this.#pace = Math.max(pace, Math.ceil(this.#pace / 2));
     }
     return this.#startsTicks();
   }
@@ -467,6 +470,8 @@ export class ConnectionPolicy {
   #needsTicks(): boolean {
     // The checks of a large fleet would be no faster than its timeouts.
     if (this.#endpoints.length === 1 || this.isCrowded()) return false;
+    // A new client may belong to a large fleet that is starting. Its checks would then keep the nodes from responding.
+    if (!this.#hasMetNode) return false;
     return this.#endpoints.some(({ waiting }) => waiting > 0);
   }
 

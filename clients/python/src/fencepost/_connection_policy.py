@@ -179,12 +179,15 @@ class ConnectionPolicy:
         self._has_met_node = True
         self._leader = leader
         endpoint.node = node
+        pace = math.ceil(pace_ms / _TICK_MS)
+        # An overloaded cluster may have no leader, and needs its clients to slow down most of all.
+        self._pace = max(pace, self._pace)
         if leader:
             endpoint.leader = leader
             endpoint.quiet_ticks = 0
             endpoint.has_lacked_leader = False
             # The pace falls gradually, because a node that has few clients may be about to get all of them.
-            self._pace = math.ceil(max(pace_ms / _TICK_MS, self._pace / 2))
+            self._pace = max(pace, math.ceil(self._pace / 2))
         return self._starts_ticks()
 
     # Which endpoint gets a call
@@ -466,6 +469,9 @@ class ConnectionPolicy:
     def _needs_ticks(self) -> bool:
         # The checks of a large fleet would be no faster than its timeouts.
         if len(self._endpoints) == 1 or self.is_crowded():
+            return False
+        # A new client may belong to a large fleet that is starting. Its checks would then keep the nodes from responding.
+        if not self._has_met_node:
             return False
         return any(each.waiting > 0 for each in self._endpoints)
 

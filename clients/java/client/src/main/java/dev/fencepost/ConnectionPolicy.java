@@ -167,12 +167,15 @@ final class ConnectionPolicy {
     hasMetNode = true;
     leader = namedLeader;
     endpoint.node = node;
+    long asked = (paceMs + TICK_MS - 1) / TICK_MS;
+    // An overloaded cluster may have no leader, and needs its clients to slow down most of all.
+    pace = Math.max(asked, pace);
     if (!namedLeader.isEmpty()) {
       endpoint.leader = namedLeader;
       endpoint.quietTicks = 0;
       endpoint.hasLackedLeader = false;
       // The pace falls gradually, because a node that has few clients may be about to get all of them.
-      pace = Math.max((paceMs + TICK_MS - 1) / TICK_MS, (pace + 1) / 2);
+      pace = Math.max(asked, (pace + 1) / 2);
     }
     return startsTicks();
   }
@@ -477,6 +480,8 @@ final class ConnectionPolicy {
   private boolean needsTicks() {
     // The checks of a large fleet would be no faster than its timeouts.
     if (endpoints.length == 1 || isCrowded()) return false;
+    // A new client may belong to a large fleet that is starting. Its checks would then keep the nodes from responding.
+    if (!hasMetNode) return false;
     return Arrays.stream(endpoints).anyMatch(each -> each.waiting > 0);
   }
 
