@@ -10,8 +10,11 @@ import { countVotes } from './quorum.js';
 import type { Raft } from './state.js';
 import type { PreVoteReply } from './types.js';
 
+/** A garbage collection slows a node for about this many times as long as it pauses the node. */
+const SLOW_PAUSES = 4;
+
 /** Starts a poll of the voters when one is due, for as long as this follower doubts its leader. */
-export function tickChallenge(raft: Raft): void {
+export function tickChallenge(raft: Raft, pauseTicks: number): void {
   const { challenge, leader, options, ticks } = raft;
   const hasDoubts = doubtsLeader(raft);
   if (leader !== undefined) {
@@ -22,7 +25,7 @@ export function tickChallenge(raft: Raft): void {
     challenge.dueAt = challenge.poll = undefined;
     return;
   }
-  challenge.dueAt ??= ticks + staggerTicks(raft, leader);
+  challenge.dueAt ??= ticks + staggerTicks(raft, leader) + SLOW_PAUSES * pauseTicks;
   if (ticks < challenge.dueAt || !mayCampaign(raft)) return;
   // The other followers may come to doubt the leader a little later.
   challenge.dueAt = ticks + Math.ceil(options.electionMinTicks / 2);

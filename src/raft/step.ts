@@ -36,8 +36,8 @@ function dispatch(raft: Raft, input: Input): void {
     case 'tick':
       raft.ticks++;
       if (raft.role.type === 'leader') tickLeader(raft, raft.role, input.quorumTimeouts ?? 1);
-      else tickElection(raft);
-      tickChallenge(raft);
+      else tickElection(raft, input.pauseTicks ?? 0);
+      tickChallenge(raft, input.pauseTicks ?? 0);
       return;
     case 'message':
       receive(raft, input.message);

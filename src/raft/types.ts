@@ -257,8 +257,13 @@ export type PathState = 'unknown' | 'steady' | 'late' | 'recovering';
 
 /** The inputs of the core. */
 export type Input =
-  /** A leader waits for its quorum for `quorumTimeouts` minimum election timeouts, by default for one. */
-  | { readonly type: 'tick'; readonly quorumTimeouts?: number }
+  | {
+      readonly type: 'tick';
+      /** A leader waits for its quorum for this many minimum election timeouts, by default for one. */
+      readonly quorumTimeouts?: number;
+      /** A healthy leader may pause for this many ticks, so its followers wait longer. The default is 0. */
+      readonly pauseTicks?: number;
+    }
   | { readonly type: 'message'; readonly message: Message }
   | {
       readonly type: 'propose';

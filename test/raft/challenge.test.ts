@@ -90,3 +90,34 @@ it('a leader says that it is stuck from an election timeout without a commit unt
   core.feed(proposal());
   expect([saysStuckAfter(18), saysStuckAfter(4)]).toEqual([false, true]);
 });
+
+describe('a follower whose leader may pause', () => {
+  const pauseTicks = 200;
+  const tick = (core: Core) => only(core.feed({ type: 'tick', pauseTicks }), 'preVote').length > 0;
+
+  function ticksUntilPreVote(core: Core, eachTick = () => {}): number {
+    let ticks = 1;
+    for (eachTick(); !tick(core) && ticks < 10 * pauseTicks; ticks++) eachTick();
+    return ticks;
+  }
+
+  it('waits out the pause before it campaigns', () => {
+    const core = follower('steady', 'steady');
+    const { timeout, elapsed } = core.raft.timer;
+    expect(ticksUntilPreVote(core)).toBe(timeout - elapsed + pauseTicks);
+  });
+
+  it('does not wait for a leader that has exited', () => {
+    const core = follower('steady', 'steady');
+    core.feed({ type: 'peerDown', leader: A, term: 1 });
+    expect(ticksUntilPreVote(core)).toBeLessThan(core.raft.options.electionMinTicks);
+  });
+
+  it('challenges a slow leader only after several pauses', () => {
+    const core = follower('steady', 'steady');
+    core.feed({ type: 'path', node: A.node, state: 'late' });
+    const heartbeat: Message = { type: 'heartbeat', from: A, to: B, term: 1, commit: 0, round: 0, stuck: false };
+    const ticks = ticksUntilPreVote(core, () => void core.receive(heartbeat));
+    expect(Math.floor(ticks / pauseTicks)).toBe(4);
+  });
+});

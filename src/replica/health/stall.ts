@@ -1,6 +1,7 @@
 /**
  * A disk is stalled while a write exceeds the maximum election timeout. Such a node does not campaign. While elections back
- * off, a write may take longer, or slow disks would end every campaign.
+ * off, a write may take longer, or slow disks would end every campaign. A garbage collection also delays the news that a
+ * write has ended.
  */
 import { backoff } from '../../raft/backoff.js';
 import { keyOf } from '../../raft/member.js';
@@ -11,13 +12,13 @@ import { followers, isLeader, membershipOf } from '../../raft/view.js';
 import { type Context, log } from '../state.js';
 import { clearAlarm, raiseAlarm } from './alarms.js';
 import { diskReportOf } from './disk-test.js';
-import { pendingWriteMs } from './watchdog.js';
+import { pauseMs, pendingWriteMs } from './watchdog.js';
 
 /** Checks whether the oldest write has stalled. Called at each tick. */
 export function watchDisk(context: Context): RaftEffect[] {
   const { options, raft } = context;
   const { watchdog } = context.health;
-  const limitMs = options.electionMaxMs * backoff(raft);
+  const limitMs = options.electionMaxMs * backoff(raft) + pauseMs(context);
   const stalled = pendingWriteMs(context) > limitMs;
   if (stalled && !watchdog.stalled) {
     const text = `a write to the disk has taken more than ${limitMs} ms: this node gives way to a faster one until the write completes`;

@@ -1,6 +1,6 @@
 /**
  * Measures writes, and the gaps between steps. A gap that exceeds the maximum election timeout is a stall, at which a leader
- * steps down. The leader of a large fleet outlasts a longer gap; see {@link quorumTimeouts}.
+ * steps down. The leader of a large fleet or a large state outlasts a longer gap; see {@link quorumTimeouts}.
  */
 import { NODE_CALLS_PER_QUORUM_TIMEOUT } from '../../base/protocol-times.js';
 import { step } from '../../raft/raft.js';
@@ -12,20 +12,34 @@ import { countRequests } from '../leader/state.js';
 const SLOW_WRITES = 3;
 /** An idle node makes no write that could end the alarm, so it also ends after this time. */
 const SLOW_ALARM_MS = 60_000;
-/** The open calls of a large fleet lengthen a leader's wait for its quorum to at most this many election timeouts. */
+/** A large fleet or a large state lengthens a leader's wait for its quorum to at most this many election timeouts. */
 const MAX_QUORUM_TIMEOUTS = 8;
+/** On a slow host, a full garbage collection takes about one election timeout for each of this many bytes of state. */
+const BYTES_PER_PAUSE_TIMEOUT = 128 * 1024 * 1024;
+
+/**
+ * Returns the milliseconds for which a garbage collection may pause a healthy member, beyond the usual timeouts. An election
+ * would only lengthen that pause, because the new leader must create a timer for each lease. All members have the same state,
+ * so they all wait alike.
+ */
+export function pauseMs({ lease, options }: Context): number {
+  const timeouts = Math.floor(lease.footprint / BYTES_PER_PAUSE_TIMEOUT);
+  return Math.min(timeouts, MAX_QUORUM_TIMEOUTS - 1) * options.electionMinMs;
+}
 
 /**
  * Returns for how many election timeouts a leader waits for its quorum. While a member restarts, one busy follower is the
  * quorum. An election would make it forward all its calls again, and so cause the next one. No safety rule depends on this
  * time, and a majority that is cut off from the leader elects another as early as always.
  */
-export function quorumTimeouts({ leadership, lease }: Context): number {
+export function quorumTimeouts(context: Context): number {
+  const { leadership, lease, options } = context;
   if (leadership === undefined) return 1;
   // A new leader has not got the waiters' calls yet.
   const calls = Math.max(countRequests(leadership), lease.counts.waiters);
-  const further = Math.floor(calls / NODE_CALLS_PER_QUORUM_TIMEOUT);
-  return Math.min(1 + further, MAX_QUORUM_TIMEOUTS);
+  const forCalls = Math.floor(calls / NODE_CALLS_PER_QUORUM_TIMEOUT);
+  const forState = pauseMs(context) / options.electionMinMs;
+  return Math.min(1 + Math.max(forCalls, forState), MAX_QUORUM_TIMEOUTS);
 }
 
 /** Records that a write is in flight, unless that is known. */

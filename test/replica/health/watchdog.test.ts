@@ -32,3 +32,25 @@ it.for([
   await cluster.run(50);
   expect(cluster.leader() === leader).toBe(leads);
 });
+
+/** The members count as if they held `mib` more mebibytes of leases. */
+async function withState(mib: number) {
+  const { cluster, leader, followers } = await heldScene();
+  for (const node of [leader, ...followers]) cluster.replica(node).context.lease.footprint += mib * 2 ** 20;
+  const termOf = (node: typeof leader) => cluster.replica(node).context.raft.hard.term;
+  const term = termOf(leader);
+  return { cluster, leader, hasElected: () => followers.some((node) => termOf(node) > term) };
+}
+
+it.for([
+  { mib: 100, pauseMs: 1_500, elects: true },
+  { mib: 900, pauseMs: 3_000, elects: false },
+  { mib: 9_000, pauseMs: 5_000, elects: true },
+])('with $mib MiB of state, a pause of $pauseMs ms causes an election: $elects', async ({ mib, pauseMs, elects }) => {
+  const { cluster, leader, hasElected } = await withState(mib);
+  cluster.pause(leader);
+  await cluster.run(pauseMs);
+  cluster.resume(leader);
+  await cluster.run(5_000);
+  expect(hasElected()).toBe(elects);
+});
