@@ -26,8 +26,6 @@ const (
 	// windowBytes is the fixed size of HTTP/2's windows. To size them itself, gRPC sends a ping after almost every
 	// response, which costs the nodes a tenth of their CPU time.
 	windowBytes = 1 << 20
-	// readBufferBytes replaces gRPC's 32 KiB, which would be a third of all that a new client allocates.
-	readBufferBytes = 8 << 10
 )
 
 // link is one gRPC connection.
@@ -69,7 +67,6 @@ func (t *transport) newLink(to *endpoint, turn uint32, isLifeline bool) *link {
 		grpc.WithStaticStreamWindowSize(windowBytes),
 		grpc.WithStaticConnWindowSize(windowBytes),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
-		grpc.WithReadBufferSize(readBufferBytes),
 		grpc.WithNoProxy(),
 		grpc.WithDisableRetry(),
 	)
