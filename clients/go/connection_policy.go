@@ -22,8 +22,6 @@ type connectionPolicy struct {
 	random    func() float64
 	preferred int
 	leader    string
-	// hasMetNode is true once any node has responded.
-	hasMetNode bool
 	// pace is the number of ticks between two checks. The nodes set it, because only they know how many clients they have.
 	pace      int
 	ticks     int
@@ -166,7 +164,6 @@ func (p *connectionPolicy) spread() time.Duration { return time.Duration(p.pace-
 // heard records a header of the client's own cluster, and reports whether the ticks must start.
 func (p *connectionPolicy) heard(at int, node, leader string, pace time.Duration) bool {
 	e := &p.endpoints[at]
-	p.hasMetNode = true
 	p.leader = leader
 	e.node = node
 	asked := int((pace + livenessTick - 1) / livenessTick)
@@ -540,10 +537,6 @@ func (p *connectionPolicy) startsTicks() bool {
 func (p *connectionPolicy) needsTicks() bool {
 	// The checks of a large fleet would be no faster than its timeouts.
 	if len(p.endpoints) == 1 || p.isCrowded() {
-		return false
-	}
-	// A new client may belong to a large fleet that is starting. Its checks would then keep the nodes from responding.
-	if !p.hasMetNode {
 		return false
 	}
 	return p.any(func(_ int, e *endpointState) bool { return e.waiting > 0 })

@@ -9,12 +9,15 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 )
 
 // This file sets up the connection of a link, and explains why that has failed.
+
+const dialTimeout = 10 * time.Second
 
 // A mismatch means that the endpoint speaks another protocol than the client.
 type mismatch string
@@ -68,7 +71,7 @@ func (d *dialer) dialInTurn(ctx context.Context, address string) (conn net.Conn,
 }
 
 func (d *dialer) dial(ctx context.Context, address string) (net.Conn, error) {
-	tcp := &net.Dialer{}
+	tcp := &net.Dialer{Timeout: dialTimeout}
 	if d.noTCPKeepAlive {
 		tcp.KeepAlive = -1
 	}

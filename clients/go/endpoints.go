@@ -40,6 +40,9 @@ type endpoints struct {
 	all      []*endpoint
 	liveness *liveness
 	started  time.Time
+	// met ends with the first header, which tells the size of the fleet.
+	met     context.Context
+	markMet context.CancelFunc
 
 	// The mutex of a [pipeline] may be held while mu is taken, but not the other way round.
 	mu     sync.Mutex
@@ -54,6 +57,7 @@ type endpoints struct {
 func newEndpoints(t *transport) *endpoints {
 	policy := newConnectionPolicy(len(t.addresses), grpcGo, rand.Float64)
 	set := &endpoints{liveness: &t.liveness, started: time.Now(), policy: policy}
+	set.met, set.markMet = context.WithCancel(context.Background())
 	for at, address := range t.addresses {
 		each := &endpoint{address: address, at: at, waiting: map[*context.CancelCauseFunc]any{}}
 		for l, limit := range maxUnary {
@@ -118,6 +122,7 @@ func (s *endpoints) learn(from *endpoint, h *pb.ResponseHeader) *Error {
 		}
 		s.incarnation, s.revision = h.Incarnation, max(s.revision, h.Revision)
 	}
+	s.markMet()
 	if s.policy.heard(from.at, h.NodeId, h.LeaderId, fromMillis(h.PaceMs)) {
 		s.liveness.start()
 	}

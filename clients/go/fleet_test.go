@@ -39,7 +39,7 @@ func TestALargeFleetStillChecksForTwoClusters(t *testing.T) {
 	equal(t, len(first.received("Acquire")), 0)
 }
 
-func TestANewClientKeepsItsSlowConnections(t *testing.T) {
+func TestANewClientKeepsItsSlowConnectionsAndSendsNoChecks(t *testing.T) {
 	t.Parallel()
 	first, second := crowdedNodes(t)
 	for _, node := range []*fakeNode{first, second} {
@@ -48,6 +48,7 @@ func TestANewClientKeepsItsSlowConnections(t *testing.T) {
 	_, err := connectWithTimeouts(t, Config{}, first, second).Get(testContext(t), "a")
 	must(t, err)
 	equal(t, len(connectionsOf(first.received("Get"))), 1)
+	equal(t, len(first.received("Verify"))+len(second.received("Verify")), 0)
 }
 
 func TestALargeFleetKeepsAConnectionThatAwaitsItsFirstResponse(t *testing.T) {
@@ -56,12 +57,14 @@ func TestALargeFleetKeepsAConnectionThatAwaitsItsFirstResponse(t *testing.T) {
 	client.mustAcquire(t, "a", Options{})
 	set := client.transport.endpoints
 	// The time spent in the node's backlog would otherwise count as the silence of an established connection.
-	set.tell(func(p *connectionPolicy, now time.Duration) {
+	set.tell(func(_ *connectionPolicy, now time.Duration) {
 		slow := set.all[1].link
 		slow.respondedAt = longAgo
-		equal(t, slow.mayBeQueued(p, now+2*times.CrowdedHandshake), true)
-		equal(t, slow.mayBeQueued(p, now+times.MaxCrowdedHandshake), false)
-		equal(t, set.all[0].link.mayBeQueued(p, now), false)
+		equal(t, set.mayBeQueued(slow, now), true)
+		equal(t, set.mayBeQueued(slow, now+times.CrowdedHandshake), false)
+		slow.turn++
+		equal(t, set.mayBeQueued(slow, now+times.CrowdedHandshake), true)
+		equal(t, set.mayBeQueued(set.all[0].link, now), false)
 	})
 }
 

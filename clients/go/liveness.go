@@ -56,6 +56,11 @@ func (l *liveness) run() {
 	defer l.ticking.Done()
 	ctx, cancel := context.WithCancel(l.connected)
 	defer cancel()
+	// A new client may belong to a large fleet that is starting. Its checks would then keep the nodes from responding.
+	select {
+	case <-l.transport.endpoints.met.Done():
+	case <-ctx.Done():
+	}
 	for again := true; again; again = ctx.Err() == nil && l.tick(ctx) {
 		sleep(ctx, livenessTick)
 	}

@@ -144,7 +144,7 @@ func (x *exchange) judgeLink(p *connectionPolicy, now time.Duration, failure *Er
 	case reasonFor(failure) != noResponse:
 		x.link.respondedAt = now
 		return p.responded(now, at, attempt, failure.Code)
-	case hasTimedOut(failure) && x.link.mayBeQueued(p, now):
+	case hasTimedOut(failure) && x.endpoints.mayBeQueued(x.link, now):
 		return keep
 	case hasTimedOut(failure) && x.link.isConnecting():
 		return p.stalled(now, at, attempt)
@@ -159,16 +159,18 @@ func (x *exchange) judgeLink(p *connectionPolicy, now time.Duration, failure *Er
 
 // mayBeQueued reports whether a link without any response may merely wait behind those of a large fleet. Its replacement
 // would wait at the end of the same queue. A new client does not know the size of its fleet yet. With one endpoint, only
-// a new connection leaves a frozen node. It needs the mutex of [endpoints].
-func (l *link) mayBeQueued(p *connectionPolicy, now time.Duration) bool {
-	if l.respondedAt != longAgo || len(p.endpoints) == 1 || (p.hasMetNode && !p.isCrowded()) {
+// a new connection leaves a frozen node. It needs the mutex.
+func (s *endpoints) mayBeQueued(l *link, now time.Duration) bool {
+	isNewClient := s.met.Err() == nil
+	if l.respondedAt != longAgo || len(s.all) == 1 || (!isNewClient && !s.policy.isCrowded()) {
 		return false
 	}
-	// After TCP's handshake, the node pays for the connection even if the client has closed it.
+	// After TCP's handshake, the node pays for the connection even if the client has closed it. Each replacement therefore
+	// gets twice the time. The first leaves a call the time for a second one.
 	if dialledAt := time.Duration(l.dialledAt.Load()); dialledAt > 0 {
-		return now-dialledAt < times.MaxCrowdedHandshake
+		return now-dialledAt < min(times.CrowdedHandshake<<min(l.turn, 10), times.MaxCrowdedHandshake)
 	}
-	return !p.hasMetNode && now-l.openedAt < times.CrowdedHandshake
+	return isNewClient && now-l.openedAt < times.CrowdedHandshake
 }
 
 func hasTimedOut(failure *Error) bool {
@@ -193,7 +195,7 @@ func (x *exchange) whenOverdue(r *rpc) (stop func() bool) {
 // reportRenewal precedes each renewal.
 func (t *transport) reportRenewal(to *endpoint) {
 	t.endpoints.tell(func(p *connectionPolicy, now time.Duration) {
-		if to.link == nil || !to.link.mayBeQueued(p, now) {
+		if to.link == nil || !t.endpoints.mayBeQueued(to.link, now) {
 			to.carryOut(p.renewing(now, to.at, to.link != nil && to.link.isConnecting()))
 		}
 	})

@@ -25,7 +25,9 @@ export function tickChallenge(raft: Raft, pauseTicks: number): void {
     challenge.dueAt = challenge.poll = undefined;
     return;
   }
-  challenge.dueAt ??= ticks + staggerTicks(raft, leader) + SLOW_PAUSES * pauseTicks;
+  // A stuck leader has already waited by itself before it said so.
+  const pauses = raft.paths.get(leader.node) === 'late' ? SLOW_PAUSES : 1;
+  challenge.dueAt ??= ticks + staggerTicks(raft, leader) + pauses * pauseTicks;
   if (ticks < challenge.dueAt || !mayCampaign(raft)) return;
   // The other followers may come to doubt the leader a little later.
   challenge.dueAt = ticks + Math.ceil(options.electionMinTicks / 2);

@@ -470,8 +470,6 @@ export class ConnectionPolicy {
   #needsTicks(): boolean {
     // The checks of a large fleet would be no faster than its timeouts.
     if (this.#endpoints.length === 1 || this.isCrowded()) return false;
-    // A new client may belong to a large fleet that is starting. Its checks would then keep the nodes from responding.
-    if (!this.#hasMetNode) return false;
     return this.#endpoints.some(({ waiting }) => waiting > 0);
   }
 

@@ -30,7 +30,7 @@ export function pauseMs({ lease, options }: Context): number {
 /**
  * Returns for how many election timeouts a leader waits for its quorum. While a member restarts, one busy follower is the
  * quorum. An election would make it forward all its calls again, and so cause the next one. No safety rule depends on this
- * time, and a majority that is cut off from the leader elects another as early as always.
+ * time, and it does not delay the election of a majority that is cut off from the leader.
  */
 export function quorumTimeouts(context: Context): number {
   const { leadership, lease, options } = context;

@@ -470,9 +470,6 @@ class ConnectionPolicy:
         # The checks of a large fleet would be no faster than its timeouts.
         if len(self._endpoints) == 1 or self.is_crowded():
             return False
-        # A new client may belong to a large fleet that is starting. Its checks would then keep the nodes from responding.
-        if not self._has_met_node:
-            return False
         return any(each.waiting > 0 for each in self._endpoints)
 
     def _check_ticks(self) -> int:

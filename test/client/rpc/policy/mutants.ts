@@ -96,6 +96,8 @@ function editsOf(node: Node, code: string): Edit[] {
 
 /** No trace can fail these mutants, because they behave like the policy. */
 export const EQUIVALENT: readonly string[] = [
+  // No action depends on this field. The transports read it to word their errors.
+  'heard: needs hasMetNode = true',
   // The bound on the exponent prevents an overflow in other languages.
   'failed: needs 10',
   'endpoint: endpoint === undefined is not always false',

@@ -480,8 +480,6 @@ final class ConnectionPolicy {
   private boolean needsTicks() {
     // The checks of a large fleet would be no faster than its timeouts.
     if (endpoints.length == 1 || isCrowded()) return false;
-    // A new client may belong to a large fleet that is starting. Its checks would then keep the nodes from responding.
-    if (!hasMetNode) return false;
     return Arrays.stream(endpoints).anyMatch(each -> each.waiting > 0);
   }
 
