@@ -93,12 +93,14 @@ it('a leader says that it is stuck from an election timeout without a commit unt
 
 describe('a follower whose leader may pause', () => {
   const pauseTicks = 200;
-  const tick = (core: Core) => only(core.feed({ type: 'tick', pauseTicks }), 'preVote').length > 0;
 
-  function ticksUntilPreVote(core: Core, eachTick = () => {}): number {
-    let ticks = 1;
-    for (eachTick(); !tick(core) && ticks < 10 * pauseTicks; ticks++) eachTick();
-    return ticks;
+  /** The follower receives `messages` before each tick. */
+  function ticksUntilPreVote(core: Core, ...messages: Message[]): number {
+    for (let ticks = 1; ticks < 10 * pauseTicks; ticks++) {
+      for (const message of messages) core.receive(message);
+      if (only(core.feed({ type: 'tick', pauseTicks }), 'preVote').length > 0) return ticks;
+    }
+    return Infinity;
   }
 
   it('waits out the pause before it campaigns', () => {
@@ -113,11 +115,13 @@ describe('a follower whose leader may pause', () => {
     expect(ticksUntilPreVote(core)).toBeLessThan(core.raft.options.electionMinTicks);
   });
 
-  it('challenges a slow leader only after several pauses', () => {
+  it.each([
+    ['late', false, 4],
+    ['steady', true, 1],
+  ] as const)('with a %s path and stuck=%s challenges it after %i pauses', (state, stuck, pauses) => {
     const core = follower('steady', 'steady');
-    core.feed({ type: 'path', node: A.node, state: 'late' });
-    const heartbeat: Message = { type: 'heartbeat', from: A, to: B, term: 1, commit: 0, round: 0, stuck: false };
-    const ticks = ticksUntilPreVote(core, () => void core.receive(heartbeat));
-    expect(Math.floor(ticks / pauseTicks)).toBe(4);
+    core.feed({ type: 'path', node: A.node, state });
+    const ticks = ticksUntilPreVote(core, { type: 'heartbeat', from: A, to: B, term: 1, commit: 0, round: 0, stuck });
+    expect(Math.floor(ticks / pauseTicks)).toBe(pauses);
   });
 });

@@ -55,7 +55,7 @@ export const RUN_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'concurrency',
     value: 'N',
-    about: `with run: post up to this many messages at once, each from a different domain (default ${DEFAULT_CONCURRENCY})`,
+    about: `with run: post up to this many messages at once, each from a different domain (1 to ${MAX_CONCURRENCY}, default ${DEFAULT_CONCURRENCY})`,
   },
   { flag: 'post-timeout-ms', value: 'MS', about: 'with run: the timeout of one delivery attempt (default 30s)' },
   {
