@@ -64,7 +64,7 @@ export async function patchedPackage(...patches: Patch[]): Promise<{ readonly pa
   await cp(join(ROOT, 'dist'), join(path, 'dist'), { recursive: true });
   for (const name of ['node_modules', 'proto', 'package.json']) await symlink(join(ROOT, name), join(path, name));
   // The command's bundle would not have the patches.
-  await writeFile(join(path, 'dist/cli/main.js'), "import './entry.js';\n");
+  await writeFile(join(path, 'dist/cli/main.js'), "import { main } from './entry.js';\nawait main();\n");
   for (const { file, text, replacement } of patches) {
     const target = join(path, 'dist', file);
     const source = await readFile(target, 'utf8');
