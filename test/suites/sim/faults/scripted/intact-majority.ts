@@ -2,7 +2,7 @@
 import { STATE_LIMITS } from '../../../../../src/base/limits.js';
 import { sameMember } from '../../../../../src/raft/member.js';
 import { membershipOf } from '../../../../../src/raft/view.js';
-import { leaderVerdicts } from '../../../../../src/replica/health/verdicts.js';
+import { verdictOn } from '../../../../../src/replica/health/verdicts.js';
 import { checkKept } from '../../checkers/kept.js';
 import { allowsRemoval, allowsStop, healthProblems, isReadyVoter, PROBE_DELAY_MS } from '../../checkers/verdicts.js';
 import type { SimMember } from '../../member.js';
@@ -187,12 +187,12 @@ async function expectRecovery(stage: Stage, load: Load, faults: PartialFaults): 
   const problems = (): string[] => {
     const context = world.leader()?.replica?.context;
     if (context === undefined) return ['there is no leader'];
-    // An earlier phase may have left the leader with members whose machine or directory is lost.
-    const present = world.members
+    // An earlier phase may have left the leader with members whose machine or directory is lost. After an unfinished
+    // replacement, such a member has the name of a present one.
+    return world.members
       .filter((each) => !each.gone && isListed(world.leader(), each))
-      .map(({ node }) => node);
-    return leaderVerdicts(context)
-      .filter(({ node, condition }) => present.includes(node) && condition !== 'working')
+      .flatMap(({ member }) => (member && verdictOn(context, member)) ?? [])
+      .filter(({ condition }) => condition !== 'working')
       .map(({ reason }) => reason);
   };
   // A verdict from before the end of the faults may still stand.
