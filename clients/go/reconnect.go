@@ -159,14 +159,14 @@ func (x *exchange) judgeLink(p *connectionPolicy, now time.Duration, failure *Er
 
 // mayBeQueued reports whether a link without any response may merely wait behind those of a large fleet. Its replacement
 // would wait at the end of the same queue. A new client does not know the size of its fleet yet. With one endpoint, only
-// a new connection leaves a frozen node. It needs the mutex.
+// a new connection leaves a frozen node. The caller must hold the mutex.
 func (s *endpoints) mayBeQueued(l *link, now time.Duration) bool {
 	isNewClient := s.met.Err() == nil
 	if l.respondedAt != longAgo || len(s.all) == 1 || (!isNewClient && !s.policy.isCrowded()) {
 		return false
 	}
 	// After TCP's handshake, the node pays for the connection even if the client has closed it. Each replacement therefore
-	// gets twice the time. The first leaves a call the time for a second one.
+	// gets twice the time. The first link's limit is short enough for a call to try a second link.
 	if dialledAt := time.Duration(l.dialledAt.Load()); dialledAt > 0 {
 		return now-dialledAt < min(times.CrowdedHandshake<<min(l.turn, 10), times.MaxCrowdedHandshake)
 	}

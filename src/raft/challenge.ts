@@ -25,7 +25,7 @@ export function tickChallenge(raft: Raft, pauseTicks: number): void {
     challenge.dueAt = challenge.poll = undefined;
     return;
   }
-  // A stuck leader has already waited by itself before it said so.
+  // A leader reports that it is stuck only after its own longer wait, so its followers add just one pause.
   const pauses = raft.paths.get(leader.node) === 'late' ? SLOW_PAUSES : 1;
   challenge.dueAt ??= ticks + staggerTicks(raft, leader) + pauses * pauseTicks;
   if (ticks < challenge.dueAt || !mayCampaign(raft)) return;
