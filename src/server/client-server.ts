@@ -57,7 +57,7 @@ export function createClientServer(
     health.check,
     health.list,
   ];
-  const grpc = new GrpcServer([...methodsOfBothPorts, health.watch]);
+  const grpc = new GrpcServer([...methodsOfBothPorts, health.watch], admission);
   const listener = new Listener(grpc, address, { pool, admission, tls });
   let apiListener: Listener | undefined;
   return {

@@ -3,14 +3,8 @@
  * requests nor calls of unknown methods.
  */
 import type { ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
-import type { Metadata, Server } from '@grpc/grpc-js';
-import {
-  beforeEachRead,
-  beforeEachStream,
-  captureSession,
-  rejectStream,
-  wrapWrites,
-} from '../../grpc-internals/server-streams.js';
+import type { Metadata } from '@grpc/grpc-js';
+import { beforeEachRead, beforeEachStream, rejectStream, wrapWrites } from '../../grpc-internals/server-streams.js';
 import { PREFIX_BYTES } from '../../grpc-internals/short-cut.js';
 import { type CallAccount, type Connection, MAX_REQUEST_BYTES } from '../admission/account.js';
 import { grpcError } from './errors.js';
@@ -33,14 +27,8 @@ export class CallAccounts {
     return this.#accounts.get(idOf(metadata))?.stream;
   }
 
-  /** Meters the session that `inject` starts on `server`. */
-  meter(server: Server, connection: Connection, inject: () => void): void {
-    captureSession(server, inject, (session) => {
-      this.#meterSession(session, connection);
-    });
-  }
-
-  #meterSession(session: ServerHttp2Session, connection: Connection): void {
+  /** Meters the streams of a new session. */
+  meter(session: ServerHttp2Session, connection: Connection): void {
     connection.tcp.once('close', () => {
       // Over TLS, a session with a write in flight does not always notice that its socket is gone.
       session.destroy();
@@ -56,7 +44,7 @@ export class CallAccounts {
       this.#accounts.set(id, { account, stream });
       stream.once('close', () => {
         this.#accounts.delete(id);
-        // grpc-js reports a stream that the client has reset like one that its own keepalive has destroyed.
+        // grpc-js reports a stream that the client has reset like one that the node's keepalive has destroyed.
         if (stream.aborted && !session.destroyed && !connection.tcp.destroyed) account.cancel();
         account.close();
       });

@@ -9,18 +9,17 @@ import {
   type ServerWritableStream,
   type UntypedHandleCall,
 } from '@grpc/grpc-js';
+import { captureSession } from '../../grpc-internals/server-streams.js';
 import { shortCutRequests, shortCutResponses } from '../../grpc-internals/short-cut.js';
 import { type Connection, MAX_REQUEST_BYTES } from '../admission/account.js';
 import type { Method } from '../admission/call.js';
 import type { Port } from '../listener.js';
 import { GrpcStreamCall, GrpcUnaryCall } from './call.js';
 import { CallAccounts } from './http2.js';
+import { keepAlive, type Pacing } from './keepalive.js';
 import { addReflection } from './reflection.js';
 
 const MAX_STREAMS_A_CONNECTION = 10_000;
-/** A client that vanishes is detected after the sum of these two times. The client's own pings are never rejected. */
-const KEEPALIVE_MS = 10_000;
-const KEEPALIVE_TIMEOUT_MS = 5_000;
 
 /** The server of the client port. */
 export class GrpcServer implements Port {
@@ -29,15 +28,15 @@ export class GrpcServer implements Port {
   readonly #server = new Server({
     'grpc.max_receive_message_length': MAX_REQUEST_BYTES,
     'grpc.max_concurrent_streams': MAX_STREAMS_A_CONNECTION,
-    'grpc.keepalive_time_ms': KEEPALIVE_MS,
-    'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
     // Without channelz, `forceShutdown` closes no connection, so the listener closes them itself.
     'grpc.enable_channelz': 0,
   });
   readonly #injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
   readonly #accounts = new CallAccounts();
+  readonly #pacing: Pacing;
 
-  constructor(methods: readonly Method[]) {
+  constructor(methods: readonly Method[], pacing: Pacing) {
+    this.#pacing = pacing;
     for (const method of methods) this.add(method);
     addReflection(this.#server, this.#accounts);
   }
@@ -52,8 +51,12 @@ export class GrpcServer implements Port {
   }
 
   accept(socket: Socket, connection: Connection): void {
-    this.#accounts.meter(this.#server, connection, () => {
+    const inject = (): void => {
       this.#injector.injectConnection(socket);
+    };
+    captureSession(this.#server, inject, (session) => {
+      this.#accounts.meter(session, connection);
+      keepAlive(session, socket, this.#pacing);
     });
   }
 
