@@ -9,15 +9,12 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 )
 
 // This file sets up the connection of a link, and explains why that has failed.
-
-const dialTimeout = 10 * time.Second
 
 // A mismatch means that the endpoint speaks another protocol than the client.
 type mismatch string
@@ -71,7 +68,8 @@ func (d *dialer) dialInTurn(ctx context.Context, address string) (conn net.Conn,
 }
 
 func (d *dialer) dial(ctx context.Context, address string) (net.Conn, error) {
-	tcp := &net.Dialer{Timeout: dialTimeout}
+	// Package net divides this time among the name's IP addresses.
+	tcp := &net.Dialer{Timeout: d.link.handshakeLimit()}
 	if d.noTCPKeepAlive {
 		tcp.KeepAlive = -1
 	}

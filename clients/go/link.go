@@ -26,6 +26,8 @@ const (
 	// windowBytes is the fixed size of HTTP/2's windows. To size them itself, gRPC sends a ping after almost every
 	// response, which costs the nodes a tenth of their CPU time.
 	windowBytes = 1 << 20
+	// readBufferBytes replaces gRPC's 32 KiB, which would be a third of all that a new client allocates.
+	readBufferBytes = 8 << 10
 )
 
 // link is one gRPC connection.
@@ -53,20 +55,21 @@ func (t *transport) newLink(to *endpoint, turn uint32, isLifeline bool) *link {
 	l.pipeline.transport, l.pipeline.endpoint, l.pipeline.link = t, to, l
 	setup := &dialer{transport: t, link: l, noTCPKeepAlive: isLifeline}
 	// The connection policy gives up a slow handshake, except for that of a lifeline.
-	handshakeLimit := times.MaxCrowdedHandshake
+	connectLimit := times.MaxCrowdedHandshake
 	pings := keepalive.ClientParameters{Time: times.Keepalive, Timeout: times.KeepaliveTimeout}
 	if isLifeline {
 		// A close after a ping's timeout would look like a death.
-		handshakeLimit, pings.Time = times.LifelineConnect, Forever
+		connectLimit, pings.Time = times.LifelineConnect, Forever
 	}
 	conn, err := grpc.NewClient("passthrough:///"+to.address,
 		grpc.WithContextDialer(setup.dialInTurn),
 		grpc.WithTransportCredentials(setup.credentials()),
-		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: handshakeLimit}),
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: connectLimit}),
 		grpc.WithKeepaliveParams(pings),
 		grpc.WithStaticStreamWindowSize(windowBytes),
 		grpc.WithStaticConnWindowSize(windowBytes),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
+		grpc.WithReadBufferSize(readBufferBytes),
 		grpc.WithNoProxy(),
 		grpc.WithDisableRetry(),
 	)
@@ -76,6 +79,13 @@ func (t *transport) newLink(to *endpoint, turn uint32, isLifeline bool) *link {
 	}
 	l.conn = conn
 	return l
+}
+
+// handshakeLimit returns how long the link may wait behind the connections of a large fleet. The first link's limit is short
+// enough for a call to try a second link. Each replacement gets twice the time, because a fleet that dials at a constant
+// rate keeps an overloaded cluster overloaded.
+func (l *link) handshakeLimit() time.Duration {
+	return min(times.CrowdedHandshake<<min(l.turn, 10), times.MaxCrowdedHandshake)
 }
 
 // close ends all calls. It does not wait, because gRPC tries for seconds to say goodbye on a blocked connection.

@@ -165,10 +165,9 @@ func (s *endpoints) mayBeQueued(l *link, now time.Duration) bool {
 	if l.respondedAt != longAgo || len(s.all) == 1 || (!isNewClient && !s.policy.isCrowded()) {
 		return false
 	}
-	// After TCP's handshake, the node pays for the connection even if the client has closed it. Each replacement therefore
-	// gets twice the time. The first link's limit is short enough for a call to try a second link.
+	// After TCP's handshake, the node pays for the connection even if the client has closed it.
 	if dialledAt := time.Duration(l.dialledAt.Load()); dialledAt > 0 {
-		return now-dialledAt < min(times.CrowdedHandshake<<min(l.turn, 10), times.MaxCrowdedHandshake)
+		return now-dialledAt < l.handshakeLimit()
 	}
 	return isNewClient && now-l.openedAt < times.CrowdedHandshake
 }
