@@ -3,8 +3,8 @@
 \out /dev/null
 begin;
 set local client_min_messages = warning;
-\ir ../src/guard/postgres/fencing.sql
-\ir ../src/guard/postgres/protect.sql
+\ir ../sql/postgres/fencing.sql
+\ir ../sql/postgres/protect.sql
 
 create table if not exists ledger (
   id bigint generated always as identity primary key,

@@ -49,7 +49,7 @@ const PLAIN_EXPORTS = {
  */
 async function bundle(folder, includes) {
   await build({
-    input: { entry: join(DIST, 'cli/entry.js'), watchdog: join(DIST, 'watchdog/watchdog-main.js') },
+    input: { entry: join(DIST, 'cli/entry.js'), watchdog: join(DIST, 'base/os/watchdog/watchdog-main.js') },
     platform: 'node',
     // The input is JavaScript. The root's tsconfig.json names projects that a partial copy of the repository lacks.
     tsconfig: false,

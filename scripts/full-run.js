@@ -7,12 +7,9 @@ import { root } from './prepare.js';
 const FOLDERS = {
   core: [
     'base',
-    'bootstrap',
-    'config',
-    'lease',
-    'raft',
-    'replica',
-    'storage',
+    'core',
+    'server/config',
+    'server/storage',
     'support',
     'wire',
     'suites/model',
@@ -20,7 +17,7 @@ const FOLDERS = {
     'suites/sim',
     'suites/work',
   ],
-  clients: ['client', 'cli/fence', 'cli/outbox', 'grpc-internals', 'guard', 'suites/clients'],
+  clients: ['client', 'cli/fence', 'cli/outbox', 'guard', 'suites/clients'],
   releases: ['suites/bench', 'suites/compat', 'suites/deploy', 'suites/docs', 'suites/examples', 'suites/package'],
 };
 

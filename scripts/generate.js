@@ -27,7 +27,7 @@ const internal = load('fencepost/internal', 'fencepost');
 const grpc = load('standard/grpc', 'grpc');
 const descriptors = publicDescriptors();
 // The clients' copies are made from these files.
-await update('src/guard/mysql/protect.sql', mysqlProtectFile());
+await update('sql/mysql/protect.sql', mysqlProtectFile());
 for (const [name, content] of Object.entries(postgresFiles())) await update(name, content);
 const files = {
   ...quickStartFiles(),
@@ -35,7 +35,7 @@ const files = {
   ...(await timeFiles()),
   'proto/fencepost-v1.binpb': descriptors,
   'src/base/generated/internal.ts': internalTypes(internal),
-  'src/dashboard/generated/v1.ts': jsonTypes(api),
+  'src/server/dashboard/generated/v1.ts': jsonTypes(api),
   'src/wire/generated/descriptors.ts': reflectionIndex(descriptors),
   'src/wire/generated/google.ts': publicCodecs(load('standard/google', 'google')),
   'src/wire/generated/grpc.ts': publicCodecs(grpc),

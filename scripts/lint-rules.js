@@ -33,12 +33,12 @@ export default {
     ),
     // An import rule sees files, but not which of their members are used.
     'private-grpc': forbid(
-      'Only src/grpc-internals may use a private or experimental part of grpc-js.',
+      'Only src/wire/grpc-internals may use a private or experimental part of grpc-js.',
       `Identifier[name=${PRIVATE_GRPC_NAME}]`,
       `Literal[value=${PRIVATE_GRPC_NAME}]`,
     ),
     'branch-on-wording': forbid(
-      'Branch on a tag, not on wording. src/grpc-internals/status-text.ts turns the texts of grpc-js into tags.',
+      'Branch on a tag, not on wording. src/wire/grpc-internals/status-text.ts turns the texts of grpc-js into tags.',
       `MemberExpression[property.name=/^(startsWith|endsWith|includes|indexOf|match|search)$/]:matches([object.name=${TEXT}], [object.property.name=${TEXT}])`,
       `CallExpression[callee.property.name=/^(test|exec)$/]:matches([arguments.0.name=${TEXT}], [arguments.0.property.name=${TEXT}])`,
     ),

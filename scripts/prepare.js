@@ -25,7 +25,7 @@ const COMMAND = 'dist/cli/main.js';
 const BUILD_RECORDS = ['pure', 'dashboard', 'node'].map((project) => `dist/.tsbuild/${project}.tsbuildinfo`);
 
 /** The files of the dashboard that the compiler does not produce. */
-const DASHBOARD_FILES = 'src/dashboard/static';
+const DASHBOARD_FILES = 'src/server/dashboard/static';
 
 /** `scripts/commonjs.js` writes this file last, so it marks a complete build. */
 export const COMMONJS_RECORD = 'dist/cjs/package.json';
@@ -144,7 +144,7 @@ export function build({ typeCheck = false } = {}) {
   if (typeCheck || sourcesChanged()) console.log('Building Fencepost (tsc) …');
   step('tsc -b src', process.execPath, [join(root, COMPILER), '-b', 'src', ...(typeCheck ? [] : ['--noCheck'])]);
   for (const name of readdirSync(join(root, DASHBOARD_FILES))) {
-    const [from, to] = [join(DASHBOARD_FILES, name), join('dist/dashboard', name)];
+    const [from, to] = [join(DASHBOARD_FILES, name), join('dist/server/dashboard', name)];
     if (writtenAt(to) < writtenAt(from)) copyFileSync(join(root, from), join(root, to));
   }
   recordCommit(root);

@@ -6,4 +6,4 @@ checkNode();
 install();
 if (!installServers()) process.exit(1);
 build();
-await runTypeScript('test/dashboard/browser/screenshot.ts');
+await runTypeScript('test/server/dashboard/browser/screenshot.ts');

@@ -23,7 +23,10 @@ const PARTS = new Map([
   ['compat', () => vitest(['test/guard/orms', 'test/suites/compat/application/application'], LONG_AND_STRICT)],
   ['drill', () => vitest(['test/cli/drill/mistakes'], { ...LONG_AND_STRICT, FENCEPOST_DRILL_TABLE: 'full' })],
   ['endurance', () => vitest(['--project=soak', 'test/guard/outbox/endurance'], LONG_AND_STRICT)],
-  ['history', () => vitest(['test/history/incidents'], { ...LONG_AND_STRICT, FENCEPOST_HISTORY_GRANTS: '1000000' })],
+  [
+    'history',
+    () => vitest(['test/server/history/incidents'], { ...LONG_AND_STRICT, FENCEPOST_HISTORY_GRANTS: '1000000' }),
+  ],
   [
     'year',
     () =>

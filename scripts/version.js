@@ -38,7 +38,7 @@ const COPIES = {
   'docs/operations/kubernetes.md': /fencepost:/,
   'docs/start/install.md': /fencepost-client-/,
   'docs/start/java.md': MAVEN,
-  'src/opentelemetry/index.ts': /VERSION = '/,
+  'src/client/opentelemetry/index.ts': /VERSION = '/,
   'test/suites/clients/conformance/telemetry/go.mod': /\/fencepost v/,
 };
 

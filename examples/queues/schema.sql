@@ -3,8 +3,8 @@
 \out /dev/null
 begin;
 set local client_min_messages = warning;
-\ir ../../src/guard/postgres/fencing.sql
-\ir ../../src/guard/postgres/protect.sql
+\ir ../../sql/postgres/fencing.sql
+\ir ../../sql/postgres/protect.sql
 
 -- An account's statement. Each entry carries the balance forward, so two jobs of one account must not overlap.
 create table if not exists entries (

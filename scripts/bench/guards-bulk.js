@@ -1,5 +1,5 @@
 /** Measures one update of many rows in a protected PostgreSQL table, relative to the same table without protection. */
-import { postgres } from '../../dist/guard/postgres/admin/store.js';
+import { postgres } from '../../dist/cli/admin/postgres/store.js';
 import { startPostgres } from './guards-sql.js';
 import { median } from './stats.js';
 

@@ -1,6 +1,6 @@
 /** Measures the database's CPU time for a transaction under a new lease, against a token column that is checked by hand. */
 import { runnerImport } from 'vite';
-import { sqlFilesOf } from '../../dist/guard/admin/schema.js';
+import { sqlFilesOf } from '../../dist/cli/admin/schema.js';
 import { mysqlFence } from '../../dist/guard/mysql/index.js';
 import { postgresFence } from '../../dist/guard/postgres/index.js';
 import { alternate } from './guards-rounds.js';

@@ -1,6 +1,6 @@
 /** Measures one update of many rows in a protected MySQL or MariaDB table, relative to a table without protection. */
 import { runnerImport } from 'vite';
-import { mysql } from '../../dist/guard/mysql/admin/store.js';
+import { mysql } from '../../dist/cli/admin/mysql/store.js';
 import { mysqlFence } from '../../dist/guard/mysql/index.js';
 import { median } from './stats.js';
 

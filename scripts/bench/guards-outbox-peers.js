@@ -1,5 +1,5 @@
 /** Measures the outbox beside two job queues on the same PostgreSQL server. The receiver responds at once. */
-import { postgres } from '../../dist/guard/postgres/admin/store.js';
+import { postgres } from '../../dist/cli/admin/postgres/store.js';
 import { outboxDispatcher } from '../../dist/guard/postgres/outbox.js';
 import { installPeers, openGraphile, openPgBoss, receiverOf } from './guards-peers.js';
 import { alternate } from './guards-rounds.js';

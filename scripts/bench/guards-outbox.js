@@ -1,5 +1,5 @@
 /** Measures the dispatcher's rate behind a large backlog, relative to a small one. The receiver responds at once. */
-import { postgres } from '../../dist/guard/postgres/admin/store.js';
+import { postgres } from '../../dist/cli/admin/postgres/store.js';
 import { outboxDispatcher } from '../../dist/guard/postgres/outbox.js';
 import { startPostgres } from './guards-sql.js';
 import { median } from './stats.js';

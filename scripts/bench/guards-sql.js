@@ -51,7 +51,7 @@ export async function openPostgres(lease, isDistant = false) {
     throw error;
   }
   const pool = server.pool({ max: WRITERS, port });
-  await pool.query(await readFile('src/guard/postgres/fencing.sql', 'utf8'));
+  await pool.query(await readFile('sql/postgres/fencing.sql', 'utf8'));
   await pool.query(`
     create table account (id int primary key, balance bigint, fence_token bigint not null default 0, fence_issuer text)
       with (fillfactor = 50);
@@ -84,7 +84,7 @@ export async function openMariadb(lease) {
   const kind = found(module.MARIADB, 'program');
   const server = await module.MariadbServer.start(kind, []);
   const pool = server.pool({ connectionLimit: WRITERS });
-  server.apply(await readFile('src/guard/mysql/fencing.sql', 'utf8'));
+  server.apply(await readFile('sql/mysql/fencing.sql', 'utf8'));
   server.apply(`
     create table account (id int primary key, balance bigint not null default 0, fence_token bigint not null default 0,
       fence_issuer varbinary(512), fence_writes bigint unsigned not null default 0);

@@ -4,36 +4,38 @@ import { join } from 'node:path';
 import { runnerImport } from 'vite';
 import { root } from '../prepare.js';
 
-const NOTICE = '-- Generated from src/guard by `npm run generate`. Do not edit.\n';
+const NOTICE = '-- Generated from sql and src/guard by `npm run generate`. Do not edit.\n';
 
 /**
- * @param {string} path relative to `src/guard`
+ * @param {string} path relative to `src`
  * @returns {Promise<unknown>}
  */
 async function load(path) {
-  return (await runnerImport(join(root, 'src/guard', path))).module;
+  return (await runnerImport(join(root, 'src', path))).module;
 }
 
 /** Joins the parts of MySQL's `protect.sql`. Users apply that file by name, and its SQL cannot include another. */
 export function mysqlProtectFile() {
-  const folder = join(root, 'src/guard/mysql/protect');
+  const folder = join(root, 'sql/mysql/protect');
   const names = readdirSync(folder).sort();
   const parts = names.map((name) => readFileSync(join(folder, name), 'utf8'));
-  return Buffer.from([NOTICE.replace('src/guard', 'src/guard/mysql/protect'), ...parts].join('\n'));
+  return Buffer.from([NOTICE.replace('sql and src/guard', 'sql/mysql/protect'), ...parts].join('\n'));
 }
 
 /** @returns {Promise<Record<string, Buffer>>} the content of each file, by its path */
 export async function guardFiles() {
-  const { sqlFilesOf } = /** @type {{ sqlFilesOf: (guard: string) => string[] }} */ (await load('admin/schema.ts'));
+  const { sqlFilesOf } = /** @type {{ sqlFilesOf: (guard: string) => string[] }} */ (await load('cli/admin/schema.ts'));
   const { statementsOf } = /** @type {{ statementsOf: (sql: string) => string[] }} */ (
-    await load('mysql/admin/script.ts')
+    await load('cli/admin/mysql/script.ts')
   );
-  const { grantSql } = /** @type {{ grantSql: (account: string) => string }} */ (await load('mysql/admin/grant.ts'));
+  const { grantSql } = /** @type {{ grantSql: (account: string) => string }} */ (
+    await load('cli/admin/mysql/grant.ts')
+  );
   const { installedQueries } = /** @type {{ installedQueries: () => string[] }} */ (
-    await load('mysql/admin/migrate.ts')
+    await load('cli/admin/mysql/migrate.ts')
   );
   const { preparedCommands } = /** @type {{ preparedCommands: (none: []) => { script: { lua: string } } }} */ (
-    await load('redis/script.ts')
+    await load('guard/redis/script.ts')
   );
   /**
    * With each delimiter on its own line, a client needs no parser to split the script.

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../prepare.js';
 
-const FOLDER = 'src/guard/postgres';
+const FOLDER = 'sql/postgres';
 const CALL = /(?<=exit definitions when fencing\.is_installed\()[^)]*/;
 const FUNCTION = /^create or replace function fencing\.(\w+)([^]*?) as \$\$([^]*?)\$\$;/gm;
 const SETTING = /\bset (\w+) = '?(.+?)'?(?=\s+set |$)/gm;

@@ -5,8 +5,8 @@ import { basename, join, relative } from 'node:path';
 import { filesIn, normaliseModes, put } from './files.js';
 import { removeDeadLinks } from './links.js';
 
-/** `src/guard` contains the SQL files of `fencepost fence`, and `cluster/systemd` the unit of `fencepost deploy`. */
-const PROGRAM = ['LICENSE', 'package.json', 'dist', 'proto', 'src/guard', 'cluster/systemd', 'cluster/monitoring'];
+/** `sql` contains the SQL files of `fencepost fence`, and `cluster/systemd` the unit of `fencepost deploy`. */
+const PROGRAM = ['LICENSE', 'package.json', 'dist', 'proto', 'sql', 'cluster/systemd', 'cluster/monitoring'];
 /** Messages name pages of the manual, and an operator's host has no other copy of it. */
 const MANUAL = [
   'docs',

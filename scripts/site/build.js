@@ -37,7 +37,7 @@ export function buildSite(from, to) {
 function copyPages(from, to) {
   const home = convertPage(from, HOME, homePage(from));
   put(join(to, 'index.md'), home.text);
-  put(join(to, 'public/icon.svg'), readFileSync(join(from, 'src/dashboard/static/icon.svg')));
+  put(join(to, 'public/icon.svg'), readFileSync(join(from, 'src/server/dashboard/static/icon.svg')));
   // The loop also visits the paths that it adds.
   const paths = new Set(home.linked);
   for (const path of paths) {

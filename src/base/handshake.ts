@@ -39,7 +39,7 @@ export function handshakeReason({ code, reason, message }: TlsError): string {
   return REASONS[code ?? ''] ?? reason ?? message;
 }
 
-/** Creates the error to pass to grpc-js, which keeps only the message. `grpc-internals/status-text.ts` reads it. */
+/** Creates the error to pass to grpc-js, which keeps only the message. `wire/grpc-internals/status-text.ts` reads it. */
 export function handshakeError(error: TlsError): Error {
   return new Error(`${HANDSHAKE_FAILED}${handshakeReason(error)}`);
 }

@@ -72,7 +72,7 @@ export const MAX_WAITERS_PER_PRINCIPAL = 100_000;
  * another value needs a new cluster version.
  */
 export const MIN_COOL_DOWN_LIMIT = 10_000;
-/** The maximum number of semaphores that a cluster stores. `lease/semaphore-quota.ts` divides it among the principals. */
+/** The maximum number of semaphores that a cluster stores. `core/lease/semaphore-quota.ts` divides it among the principals. */
 export const MAX_SEMAPHORES = 10_000;
 /** The minimum number of finished requests that the state remembers, in order to recognise a retried request id. */
 export const FINISHED_REQUESTS = 65_536;
@@ -98,7 +98,7 @@ export const MAX_UNCOMMITTED_BYTES = 16 * 1024 * 1024;
 export const ACQUIRE_FRACTION = 0.75;
 /** A new leader starts this many timers per tick for each of leases, waiters and cool-downs: a few ms of work. */
 export const TIMERS_PER_TICK = 5_000;
-/** The budget of each kind of deferrable work in one step, in approximate microseconds. See `replica/step-budget.ts`. */
+/** The budget of each kind of deferrable work in one step, in approximate microseconds. See `core/replica/step-budget.ts`. */
 export const STEP_BUDGET = 15_000;
 /** A leader rejects client commands above this many committed but unapplied entries. */
 export const MAX_UNAPPLIED_ENTRIES = 50_000;

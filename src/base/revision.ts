@@ -12,7 +12,7 @@ export const ZERO_REVISION = 0 as Revision;
 
 /** Maps the Raft indexes of one incarnation to revisions. */
 export interface Numbering {
-  /** The wall clock at bootstrap, in microseconds since 1970, or more; see `bootstrap/base.ts`. */
+  /** The wall clock at bootstrap, in microseconds since 1970, or more; see `core/bootstrap/base.ts`. */
   readonly base: Revision;
   /** The Raft index of the incarnation's initial snapshot. The first entry has index `start + 1`. */
   readonly start: number;

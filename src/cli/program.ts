@@ -2,9 +2,9 @@
 import { fileURLToPath } from 'node:url';
 import { Command, CommanderError, Option } from 'commander';
 import { FencepostError } from '../client/errors.js';
-import { ResourceError } from '../guard/admin/resource-error.js';
-import { UsageError } from '../config/usage-error.js';
-import { ownVersion } from '../node/version.js';
+import { ResourceError } from './admin/resource-error.js';
+import { UsageError } from '../server/config/usage-error.js';
+import { ownVersion } from '../server/node/version.js';
 import { type CommandSpec, type OptionSpec, withDurationFlags } from './arguments/command.js';
 import { type Completable, completionSpec } from './arguments/completion.js';
 import { Input } from './arguments/input.js';

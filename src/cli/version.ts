@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { ownVersion } from '../node/version.js';
+import { ownVersion } from '../server/node/version.js';
 import type { CommandSpec } from './arguments/command.js';
 import { EXIT } from './io.js';
 

@@ -1,6 +1,6 @@
 /** Downloads a backup from one node. */
 import type { StatusObject } from '@grpc/grpc-js';
-import loadGrpc from '../grpc-internals/load-grpc.cjs';
+import loadGrpc from '../wire/grpc-internals/load-grpc.cjs';
 import type { SaveSnapshotRequest, SaveSnapshotResponse } from '../wire/generated/v1.js';
 import { SAVE_SNAPSHOT_METHOD } from '../wire/public/methods.js';
 import { onAbort } from './abort.js';

@@ -10,9 +10,9 @@ import {
 } from '../base/digest.js';
 import { errorMessage } from '../base/error-message.js';
 import { ZERO_REVISION } from '../base/revision.js';
-import type { RecordKey, StateRecord, StateSummary } from '../lease/types.js';
-import type { Entry, HardState, LogWrite, Position, SnapshotMeta } from '../raft/types.js';
-import type { SnapshotWrite, Genesis, Loaded, SnapshotChunk } from '../replica/types.js';
+import type { RecordKey, StateRecord, StateSummary } from '../core/lease/types.js';
+import type { Entry, HardState, LogWrite, Position, SnapshotMeta } from '../core/raft/types.js';
+import type { SnapshotWrite, Genesis, Loaded, SnapshotChunk } from '../core/replica/types.js';
 
 /** One atomic write. */
 export type MemoryBatch =

@@ -4,9 +4,9 @@
  */
 import { isError } from '../base/is-error.js';
 import { digestHex } from '../base/digest.js';
-import type { LogWrite } from '../raft/types.js';
-import type { SnapshotReader, Store, StoreListener } from '../replica/ports.js';
-import type { SnapshotWrite, Genesis, Loaded, SnapshotChunk } from '../replica/types.js';
+import type { LogWrite } from '../core/raft/types.js';
+import type { SnapshotReader, Store, StoreListener } from '../core/replica/ports.js';
+import type { SnapshotWrite, Genesis, Loaded, SnapshotChunk } from '../core/replica/types.js';
 import { encodeStateRecord } from '../wire/record/state.js';
 import {
   applyBatch,

@@ -2,7 +2,7 @@
 import type { Domain } from '../base/ids.js';
 import { connect, type Lease } from '../client/index.js';
 import { RealTimeScope, requireRealTimers } from '../client/real-time.js';
-import { type EmbeddedNode, startEmbeddedNode } from '../node/embedded.js';
+import { type EmbeddedNode, startEmbeddedNode } from '../server/node/embedded.js';
 import { createMemoryDisk, openMemoryStore } from './memory-store.js';
 import { SUCCESSOR, supersede, TEST_CLUSTER } from './supersede.js';
 import { trigger } from './trigger.js';

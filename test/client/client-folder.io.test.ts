@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 import { resolveOptions } from '../../src/client/environment.js';
-import { newBearerToken } from '../../src/credentials/access/new-token.js';
+import { newBearerToken } from '../../src/server/credentials/access/new-token.js';
 import { run } from '../cli/kit.js';
 import { temporaryFolder } from '../support/cleanup.js';
 

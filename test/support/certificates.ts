@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { vi } from 'vitest';
 import { type NodeId, nodeUri } from '../../src/base/ids.js';
 import { createAuthority, issue, type CertificateSpec, type CertifiedKey } from '../../src/cli/cert/authority.js';
-import { createLog, type LogFields } from '../../src/log/log.js';
-import type { Port } from '../../src/credentials/tls/certificates.js';
-import { loadTls } from '../../src/credentials/tls/node-tls.js';
-import { configOf } from '../config/kit.js';
+import { createLog, type LogFields } from '../../src/server/log/log.js';
+import type { Port } from '../../src/server/credentials/tls/certificates.js';
+import { loadTls } from '../../src/server/credentials/tls/node-tls.js';
+import { configOf } from '../server/config/kit.js';
 import { temporaryFolder } from './cleanup.js';
 
 /** One CA signs for both members and clients. That is the harder case, because the CA cannot tell them apart. */

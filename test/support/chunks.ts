@@ -1,6 +1,6 @@
 /** Converts snapshot chunks between the encoded records that a sender reads and the decoded ones that tests inspect. */
-import type { StateRecord } from '../../src/lease/types.js';
-import type { EncodedRecord, SnapshotChunk } from '../../src/replica/types.js';
+import type { StateRecord } from '../../src/core/lease/types.js';
+import type { EncodedRecord, SnapshotChunk } from '../../src/core/replica/types.js';
 import { decodeChunk, encodeChunk } from '../../src/wire/peer/chunk.js';
 import { decodeStateRecord, encodeStateRecord } from '../../src/wire/record/state.js';
 

@@ -1,14 +1,14 @@
 /** One node of an in-process cluster. A `MemoryCluster` drives it by a clock, and a lease scenario by its script. */
 import type { NodeId } from '../../src/base/ids.js';
-import type { StateLimits } from '../../src/lease/types.js';
-import { createExecutor, type Executor } from '../../src/node/executor.js';
-import type { Member } from '../../src/raft/types.js';
-import type { Meter } from '../../src/replica/metrics.js';
-import type { PeerEffect, WatchEffect } from '../../src/replica/ports.js';
-import { createReplica, type SleepingReplica } from '../../src/replica/replica.js';
-import type { CallId, CallResult, Effect, Event, Genesis, ReplicaOptions } from '../../src/replica/types.js';
+import type { StateLimits } from '../../src/core/lease/types.js';
+import { createExecutor, type Executor } from '../../src/server/node/executor.js';
+import type { Member } from '../../src/core/raft/types.js';
+import type { Meter } from '../../src/core/replica/metrics.js';
+import type { PeerEffect, WatchEffect } from '../../src/core/replica/ports.js';
+import { createReplica, type SleepingReplica } from '../../src/core/replica/replica.js';
+import type { CallId, CallResult, Effect, Event, Genesis, ReplicaOptions } from '../../src/core/replica/types.js';
 import { createMemoryDisk, type MemoryDisk, type MemoryStore } from '../../src/testing/memory-store.js';
-import { createCalendar } from '../../src/node/calendar.js';
+import { createCalendar } from '../../src/server/node/calendar.js';
 import { entryCodec } from '../../src/wire/record/command.js';
 import { defaultOptions } from './replica-options.js';
 

@@ -1,5 +1,5 @@
-import { hashInSteps } from '../../src/lease/hash.js';
-import type { State } from '../../src/lease/state.js';
+import { hashInSteps } from '../../src/core/lease/hash.js';
+import type { State } from '../../src/core/lease/state.js';
 
 /** The state hash, computed in one go. */
 export function hashState(state: State): string {

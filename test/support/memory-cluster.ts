@@ -4,9 +4,9 @@ import type { BootId, DirectoryId, Incarnation, NodeId } from '../../src/base/id
 import { STATE_LIMITS, TICK_MS } from '../../src/base/limits.js';
 import { createRandom, nextInt, nextUint32, type Random } from '../../src/base/random.js';
 import type { Revision } from '../../src/base/revision.js';
-import type { Member } from '../../src/raft/types.js';
-import type { SleepingReplica } from '../../src/replica/replica.js';
-import type { CallResult, Event, Genesis, SnapshotChunk } from '../../src/replica/types.js';
+import type { Member } from '../../src/core/raft/types.js';
+import type { SleepingReplica } from '../../src/core/replica/replica.js';
+import type { CallResult, Event, Genesis, SnapshotChunk } from '../../src/core/replica/types.js';
 import { openMemoryStore } from '../../src/testing/memory-store.js';
 import { type ClusterCall, ClusterNode, type ClusterSettings } from './cluster-node.js';
 import { MemoryPeers } from './memory-peers.js';

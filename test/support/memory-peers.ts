@@ -1,7 +1,7 @@
 /** The peer port of an in-process cluster. */
-import type { Message } from '../../src/raft/types.js';
-import type { PeerEffect } from '../../src/replica/ports.js';
-import type { Event } from '../../src/replica/types.js';
+import type { Message } from '../../src/core/raft/types.js';
+import type { PeerEffect } from '../../src/core/replica/ports.js';
+import type { Event } from '../../src/core/replica/types.js';
 import type { ClusterNode } from './cluster-node.js';
 import { MemoryTransfers, type TransferLinks } from './memory-transfers.js';
 

@@ -1,6 +1,6 @@
 /** Snapshot transfers between the nodes of an in-process cluster. */
 import { digestHex } from '../../src/base/digest.js';
-import type { Effect, Event, SnapshotChunk } from '../../src/replica/types.js';
+import type { Effect, Event, SnapshotChunk } from '../../src/core/replica/types.js';
 import { sortedRecords } from '../../src/testing/memory-image.js';
 import type { ClusterNode } from './cluster-node.js';
 

@@ -3,8 +3,8 @@ import type { Header } from '../../src/base/api.js';
 import type { Failure } from '../../src/base/errors.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { ChangeView, WatchUpdate } from '../../src/base/watch.js';
-import type { WatchEffect } from '../../src/replica/ports.js';
-import type { Event, WatchId } from '../../src/replica/types.js';
+import type { WatchEffect } from '../../src/core/replica/ports.js';
+import type { Event, WatchId } from '../../src/core/replica/types.js';
 
 /** One watch stream. */
 export interface MemoryWatch {

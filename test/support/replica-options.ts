@@ -21,8 +21,8 @@ import {
   WATCH_LIMITS,
 } from '../../src/base/limits.js';
 import { NODE_POLLS_PER_SECOND, WAITER_GRACE_MS } from '../../src/base/protocol-times.js';
-import type { Member } from '../../src/raft/types.js';
-import type { Genesis, ReplicaOptions } from '../../src/replica/types.js';
+import type { Member } from '../../src/core/raft/types.js';
+import type { Genesis, ReplicaOptions } from '../../src/core/replica/types.js';
 
 /** The replica options of a production node. The caller adds the seed. */
 export function defaultOptions(self: Member, genesis: Genesis): Omit<ReplicaOptions, 'seed'> {

@@ -4,7 +4,7 @@ import type { Metadata } from '../../src/base/api.js';
 import type { BootId, DirectoryId, Domain, Incarnation, NodeId, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { SemaphoreChange } from '../../src/base/semaphores.js';
-import type { Command } from '../../src/lease/commands.js';
+import type { Command } from '../../src/core/lease/commands.js';
 import type {
   ChangeableLimits,
   CoolDown,
@@ -15,10 +15,10 @@ import type {
   StateRecord,
   StateSummary,
   Waiter,
-} from '../../src/lease/types.js';
-import type { Configuration, Entry, Member, Message, Position, SnapshotMeta } from '../../src/raft/types.js';
-import type { FormRequest, FormResponse, Genesis, Hello, SnapshotChunk } from '../../src/replica/types.js';
-import type { TableMeta } from '../../src/storage/format/records.js';
+} from '../../src/core/lease/types.js';
+import type { Configuration, Entry, Member, Message, Position, SnapshotMeta } from '../../src/core/raft/types.js';
+import type { FormRequest, FormResponse, Genesis, Hello, SnapshotChunk } from '../../src/core/replica/types.js';
+import type { TableMeta } from '../../src/server/storage/format/records.js';
 import { encodeConfiguration } from '../../src/wire/record/cluster.js';
 
 /** An integer from 0 to 2^53 − 1, biased towards both ends. */

@@ -1,7 +1,7 @@
 /** Random forwarded calls and their results. */
 import * as fc from 'fast-check';
 import type { Call, ForwardableCall } from '../../src/base/api.js';
-import type { CallResult } from '../../src/replica/types.js';
+import type { CallResult } from '../../src/core/replica/types.js';
 import type { ForwardedCall, ForwardedResult } from '../../src/wire/peer/forward.js';
 import * as any from './arbitraries.js';
 import { call, failure, forwardableAnswer } from './arbitrary-answers.js';

@@ -2,8 +2,8 @@
 // @module-tag extended
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { Command } from '../../src/lease/commands.js';
-import type { StateRecord } from '../../src/lease/types.js';
+import type { Command } from '../../src/core/lease/commands.js';
+import type { StateRecord } from '../../src/core/lease/types.js';
 import { decodeCommand, encodeCommand } from '../../src/wire/record/command.js';
 import { decodeStateRecord, encodeStateRecord } from '../../src/wire/record/state.js';
 import * as any from './arbitraries.js';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { AssertionFailed } from '../../src/base/assert.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
-import type { Lease, RecordKey, StateRecord } from '../../src/lease/types.js';
+import type { Lease, RecordKey, StateRecord } from '../../src/core/lease/types.js';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import { decodeStateRecord, encodeStateRecord, recordKey } from '../../src/wire/record/state.js';
 import { made } from './reference.js';

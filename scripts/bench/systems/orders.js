@@ -1,7 +1,7 @@
 /** The PostgreSQL database of the workload `jobs`. Every commit is synced to disk. */
 import { chownSync, copyFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { postgres } from '../../../dist/guard/postgres/admin/store.js';
+import { postgres } from '../../../dist/cli/admin/postgres/store.js';
 import { importTestModule } from '../builds.js';
 
 const ORDERS = 10_000;

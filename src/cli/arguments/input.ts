@@ -5,7 +5,7 @@ import { type Domain, isNodeId, type NodeId, parseRequestId, type RequestId } fr
 import { MAX_NOTE_BYTES } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { encodeDomain } from '../../client/encode-domain.js';
-import { UsageError } from '../../config/usage-error.js';
+import { UsageError } from '../../server/config/usage-error.js';
 import { durationFlagOf, inMilliseconds } from './durations.js';
 
 /** The arguments after the command's name. */

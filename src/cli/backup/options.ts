@@ -2,8 +2,8 @@
 import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { MAX_TTL_MS, RECOVERY_MARGIN_US } from '../../base/limits.js';
 import { ZERO_REVISION } from '../../base/revision.js';
-import { followLinks } from '../../backup/files.js';
-import type { RestoreOptions } from '../../backup/restore.js';
+import { followLinks } from '../../server/backup/files.js';
+import type { RestoreOptions } from '../../server/backup/restore.js';
 import type { OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Io } from '../io.js';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import { recoverMember } from '../../backup/survivor.js';
-import { copyHistory } from '../../history/copy.js';
+import { recoverMember } from '../../server/backup/survivor.js';
+import { copyHistory } from '../../server/history/copy.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { JSON_OPTION } from '../connection/options.js';
 import { backupPath, isWithin, readRestoreOptions, required, RESTORE_OPTIONS } from './options.js';

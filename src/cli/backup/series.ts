@@ -1,7 +1,7 @@
 /** The series of backups that `snapshot save --keep` writes. Each name is the given one with the time in it. */
 import { readdir, rm } from 'node:fs/promises';
 import { join, parse } from 'node:path';
-import { headerOf } from '../../backup/files.js';
+import { headerOf } from '../../server/backup/files.js';
 
 export const MAX_KEPT = 100_000;
 

@@ -1,9 +1,9 @@
 import { performance } from 'node:perf_hooks';
 import { type SaveSnapshotResponse, downloadBackup } from '../../client/backup.js';
 import { FencepostError } from '../../client/errors.js';
-import { type VerifiedBackup, writeBackup } from '../../backup/files.js';
-import { inspectBackup, restoreBackup } from '../../backup/restore.js';
-import { onStopSignals } from '../../node/process/signals.js';
+import { type VerifiedBackup, writeBackup } from '../../server/backup/files.js';
+import { inspectBackup, restoreBackup } from '../../server/backup/restore.js';
+import { onStopSignals } from '../../server/node/process/signals.js';
 import type { CommandSpec, OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { CLUSTER_OPTIONS, type ConnectionSettings, JSON_OPTION, readEndpoints } from '../connection/options.js';

@@ -1,7 +1,7 @@
 /** The output of the commands that save, inspect and restore backups. */
-import { fileFailure, type VerifiedBackup } from '../../backup/files.js';
-import type { InspectedBackup } from '../../backup/restore.js';
-import type { CopiedHistory } from '../../history/copy.js';
+import { fileFailure, type VerifiedBackup } from '../../server/backup/files.js';
+import type { InspectedBackup } from '../../server/backup/restore.js';
+import type { CopiedHistory } from '../../server/history/copy.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../output/print.js';
 import { printable, printableJson } from '../output/printable.js';

@@ -1,5 +1,5 @@
 import { join, resolve } from 'node:path';
-import { UsageError } from '../../config/usage-error.js';
+import { UsageError } from '../../server/config/usage-error.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { EXIT } from '../io.js';
 import { VALID_DAYS } from './authority.js';

@@ -8,7 +8,7 @@ import { parseAddress } from '../../base/address.js';
 import { ENDPOINT_FORM, ENDPOINTS_VARIABLE, parseEndpoints } from '../../base/endpoints.js';
 import { FOLDER_VARIABLE } from '../../client/client-folder.js';
 import { readVariable } from '../../client/environment.js';
-import { readNow } from '../../config/polled-files.js';
+import { readNow } from '../../server/config/polled-files.js';
 import type { OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Io } from '../io.js';

@@ -1,8 +1,8 @@
 /** Finds the tasks of `fencepost deploy` whose folders have not reached every node. */
 import { dirname, join } from 'node:path';
 import type { TlsOptions } from '../../client/rpc/tls-files.js';
-import { NO_RUN, RUNS_FILE, runsIn } from '../../config/init-runs.js';
-import { readNow } from '../../config/polled-files.js';
+import { NO_RUN, RUNS_FILE, runsIn } from '../../server/config/init-runs.js';
+import { readNow } from '../../server/config/polled-files.js';
 import { answersOf, type ClusterStatus } from './survey.js';
 
 /** Compares the nodes with each other, and with the directory of `deploy` if the caller's own folder is in it. */

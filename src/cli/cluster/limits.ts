@@ -9,8 +9,8 @@ import {
   type SharedLimits,
 } from '../../base/shared-limits.js';
 import { errorWith } from '../../client/errors.js';
-import { FIELDS, flagName } from '../../config/fields.js';
-import { formatQuotas, parseSetting } from '../../config/values.js';
+import { FIELDS, flagName } from '../../server/config/fields.js';
+import { formatQuotas, parseSetting } from '../../server/config/values.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Cluster } from '../connection/cluster.js';

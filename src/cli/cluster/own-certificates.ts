@@ -1,9 +1,9 @@
 /** Checks the command's own TLS files. No setting of a node names the root that its clients trust. */
 import type { X509Certificate } from 'node:crypto';
 import type { TlsOptions } from '../../client/rpc/tls-files.js';
-import { readNow } from '../../config/polled-files.js';
-import { authorityExpiries, chainExpiries, expiryWarning, isDue } from '../../credentials/tls/expiry.js';
-import { certificatesIn } from '../../credentials/tls/material.js';
+import { readNow } from '../../server/config/polled-files.js';
+import { authorityExpiries, chainExpiries, expiryWarning, isDue } from '../../server/credentials/tls/expiry.js';
+import { certificatesIn } from '../../server/credentials/tls/material.js';
 
 /** Returns a warning for each certificate in these files that expires soon or has expired. */
 export function ownCertificateWarnings({ caFile = '', certFile = '' }: TlsOptions = {}): string[] {

@@ -7,7 +7,7 @@ import {
   MAX_PREFIXES,
   type ParsedPolicy,
   parsePolicy,
-} from '../../credentials/access/parse.js';
+} from '../../server/credentials/access/parse.js';
 import type { Changes } from '../cert/changes.js';
 import type { ClientChanges } from './clients.js';
 import { type Client, isOperator } from './deployment.js';

@@ -1,5 +1,5 @@
 /** Plans the part of a request that creates, rotates and revokes credentials. */
-import { newBearerToken } from '../../credentials/access/new-token.js';
+import { newBearerToken } from '../../server/credentials/access/new-token.js';
 import { ADMIN, BACKUP, type Client, type Deployment, isOperator, type Schedule } from './deployment.js';
 import { findKnown } from './known.js';
 import { isDialable } from './read.js';

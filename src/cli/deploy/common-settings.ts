@@ -1,7 +1,7 @@
 /** The settings that all nodes need alike, because the cluster would otherwise behave differently after each election. */
 import { isMap } from 'yaml';
-import { FIELDS, SPELLINGS } from '../../config/fields.js';
-import { parseSetting } from '../../config/values.js';
+import { FIELDS, SPELLINGS } from '../../server/config/fields.js';
+import { parseSetting } from '../../server/config/values.js';
 import type { Changes } from '../cert/changes.js';
 import type { Node } from './deployment.js';
 import type { Settings } from './templates.js';

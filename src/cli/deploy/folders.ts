@@ -1,7 +1,7 @@
 /** Fills the folders of the nodes and the clients. */
 import { errorMessage } from '../../base/error-message.js';
-import { BACKUP_INTERVAL_FILE } from '../../config/backup-interval.js';
-import { RUNS_FILE } from '../../config/init-runs.js';
+import { BACKUP_INTERVAL_FILE } from '../../server/config/backup-interval.js';
+import { RUNS_FILE } from '../../server/config/init-runs.js';
 import { type Changes, SECRET } from '../cert/changes.js';
 import { type Authorities, certifyNode, loadAuthorities } from '../cert/folder.js';
 import { isFolderName } from '../cert/names.js';

@@ -1,5 +1,5 @@
 /** Validates a request, and applies it to the earlier deployment. */
-import { RUNS_FILE } from '../../config/init-runs.js';
+import { RUNS_FILE } from '../../server/config/init-runs.js';
 import { checkNames, isFolderName } from '../cert/names.js';
 import { nextStage } from './ca-change.js';
 import { type ClientChanges, planClients } from './clients.js';

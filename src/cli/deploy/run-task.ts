@@ -1,7 +1,7 @@
 /** Runs one request in the locked directory of a deployment. */
 import { resolve } from 'node:path';
 import { errorMessage } from '../../base/error-message.js';
-import { UsageError } from '../../config/usage-error.js';
+import { UsageError } from '../../server/config/usage-error.js';
 import { Changes } from '../cert/changes.js';
 import { EXIT, type Io } from '../io.js';
 import { readDeployment } from './deployment.js';

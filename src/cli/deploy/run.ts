@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { RUNS_FILE } from '../../config/init-runs.js';
+import { RUNS_FILE } from '../../server/config/init-runs.js';
 import { timeStamp } from '../backup/series.js';
 import type { Changes } from '../cert/changes.js';
 import type { Caller } from './caller.js';

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { errorMessage } from '../../base/error-message.js';
 import { RECOVERY_MARGIN_US } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
-import { assumedRevision, floorProblem, inspectBackup, type InspectedBackup } from '../../backup/restore.js';
+import { assumedRevision, floorProblem, inspectBackup, type InspectedBackup } from '../../server/backup/restore.js';
 import type { Changes } from '../cert/changes.js';
 import type { Deployment, Node } from './deployment.js';
 import { findKnown } from './known.js';

@@ -1,7 +1,7 @@
 /** The texts that `deploy` writes. */
 import { readFileSync } from 'node:fs';
 import { stringify } from 'yaml';
-import { CONFIG_DIR } from '../../config/sources.js';
+import { CONFIG_DIR } from '../../server/config/sources.js';
 import { addressOf, type Client, type Deployment, isLocal, membersOf, type Node } from './deployment.js';
 
 /** A setting that is undefined is left out of the file. */

@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage } from '../../base/error-message.js';
-import { loadConfig } from '../../config/load.js';
-import { UsageError } from '../../config/usage-error.js';
+import { loadConfig } from '../../server/config/load.js';
+import { UsageError } from '../../server/config/usage-error.js';
 import { configText, placeNodes } from '../../testing/processes/config.js';
 import { freeAddress } from '../../testing/processes/ports.js';
 import { isFree, type LocalNode } from './local-cluster.js';

@@ -1,6 +1,6 @@
 /** Tells the user how clients find a local cluster whose addresses are not their defaults. */
 import { DEFAULT_ENDPOINTS, ENDPOINTS_VARIABLE } from '../../base/endpoints.js';
-import type { NodeConfig } from '../../config/types.js';
+import type { NodeConfig } from '../../server/config/types.js';
 
 /** Returns a paragraph with the variable to set, or '' if the clients need none. */
 export function variablesAdvice(

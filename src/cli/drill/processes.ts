@@ -7,8 +7,8 @@ import { withoutSettings } from '../../testing/processes/config.js';
 import type { Io } from '../io.js';
 import { printable } from '../output/printable.js';
 import { type CommandEnd, endOf, type Launched, withMark } from '../supervise/launch.js';
-import { Descendants } from '../../watchdog/descendants.js';
-import { Watchdog } from '../../watchdog/watchdog.js';
+import { Descendants } from '../../base/os/watchdog/descendants.js';
+import { Watchdog } from '../../base/os/watchdog/watchdog.js';
 
 /** The longest wait for a killed command's last output. A descendant that has escaped may keep the pipes open. */
 const OUTPUT_MS = 1_000;

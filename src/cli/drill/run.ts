@@ -2,7 +2,7 @@
 import { errorMessage } from '../../base/error-message.js';
 import { connect } from '../../client/index.js';
 import { SILENT_LOGGER } from '../../client/lease/events.js';
-import { UsageError } from '../../config/usage-error.js';
+import { UsageError } from '../../server/config/usage-error.js';
 import { startTestCluster } from '../../testing/cluster.js';
 import { EXIT, type Io } from '../io.js';
 import { printable } from '../output/printable.js';

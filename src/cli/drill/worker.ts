@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { errorMessage } from '../../base/error-message.js';
-import { UsageError } from '../../config/usage-error.js';
+import { UsageError } from '../../server/config/usage-error.js';
 import { printable } from '../output/printable.js';
 import type { CommandEnd } from '../supervise/launch.js';
 import { type Holding, Holdings } from './holdings.js';

@@ -1,5 +1,5 @@
 /** `fence doctor --accept`: the findings that an operator has chosen to live with. */
-import type { Finding, InheritedFinding } from '../../guard/admin/store.js';
+import type { Finding, InheritedFinding } from '../admin/store.js';
 import type { Input } from '../arguments/input.js';
 
 const CODE_AND_SUBJECT = /^([a-z]+(?:-[a-z]+)*)(?:=(.+))?$/s;

@@ -1,5 +1,5 @@
 import { UnexpectedAnswerError } from '../../client/errors.js';
-import type { FenceStore, StoredFence } from '../../guard/admin/store.js';
+import type { FenceStore, StoredFence } from '../admin/store.js';
 import { type ConnectionSettings, withCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
 import { printable, printableJson } from '../output/printable.js';

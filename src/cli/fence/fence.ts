@@ -1,5 +1,5 @@
 import { MAX_NOTE_BYTES } from '../../base/limits.js';
-import type { ResetRequest } from '../../guard/admin/store.js';
+import type { ResetRequest } from '../admin/store.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { CLUSTER_OPTIONS, readEndpoints } from '../connection/options.js';

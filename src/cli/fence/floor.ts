@@ -1,8 +1,8 @@
 /** Derives from a resource's fences the floor for a new cluster, and finds tokens that no cluster can have granted. */
 import { clusterIssuer, fullIssuer, isClusterIssuer } from '../../base/issuer.js';
 import { MAX_FLOOR_AHEAD_US } from '../../base/limits.js';
-import { fault } from '../../guard/admin/findings.js';
-import type { Finding, StoredFence } from '../../guard/admin/store.js';
+import { fault } from '../admin/findings.js';
+import type { Finding, StoredFence } from '../admin/store.js';
 
 /** The cluster to compare with. */
 export interface ComparedCluster {

@@ -1,4 +1,4 @@
-import type { EarlierProtection, FenceStore, Protection, ResourceKind } from '../../guard/admin/store.js';
+import type { EarlierProtection, FenceStore, Protection, ResourceKind } from '../admin/store.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../output/print.js';
 import { printableJson } from '../output/printable.js';

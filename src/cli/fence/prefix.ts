@@ -1,7 +1,7 @@
 /** The subcommands that change all fences under a prefix. */
 import { fullIssuer } from '../../base/issuer.js';
-import { ResourceError } from '../../guard/admin/resource-error.js';
-import type { FenceStore, IssuerRequest, PruneRequest } from '../../guard/admin/store.js';
+import { ResourceError } from '../admin/resource-error.js';
+import type { FenceStore, IssuerRequest, PruneRequest } from '../admin/store.js';
 import type { Input } from '../arguments/input.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../output/print.js';

@@ -1,5 +1,5 @@
 import { leasedDomainProblem } from '../../base/domain.js';
-import type { Protection, ResourceKind } from '../../guard/admin/store.js';
+import type { Protection, ResourceKind } from '../admin/store.js';
 import type { Input } from '../arguments/input.js';
 
 const FLAGS = [

@@ -1,10 +1,10 @@
 import { errorMessage } from '../../base/error-message.js';
-import { openFailure } from '../../guard/admin/open-failure.js';
-import type { FenceStore, OpenOptions, ResourceKind } from '../../guard/admin/store.js';
-import { mysql } from '../../guard/mysql/admin/store.js';
-import { postgres } from '../../guard/postgres/admin/store.js';
-import { redis } from '../../guard/redis/admin/store.js';
-import { sqlite } from '../../guard/sqlite/admin/store.js';
+import { openFailure } from '../admin/open-failure.js';
+import type { FenceStore, OpenOptions, ResourceKind } from '../admin/store.js';
+import { mysql } from '../admin/mysql/store.js';
+import { postgres } from '../admin/postgres/store.js';
+import { redis } from '../admin/redis/store.js';
+import { sqlite } from '../admin/sqlite/store.js';
 import { withoutDriverName } from '../arguments/database-address.js';
 import type { Input } from '../arguments/input.js';
 import type { Io } from '../io.js';

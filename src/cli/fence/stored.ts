@@ -1,5 +1,5 @@
 /** Shows and resets the fences that a resource stores. */
-import type { FenceStore, Observation, ResetRequest, StoredFence } from '../../guard/admin/store.js';
+import type { FenceStore, Observation, ResetRequest, StoredFence } from '../admin/store.js';
 import { EXIT, type Io } from '../io.js';
 import { print, printLines } from '../output/print.js';
 import { printableJson } from '../output/printable.js';

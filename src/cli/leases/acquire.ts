@@ -12,7 +12,7 @@ import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { ErrorCode } from '../../client/error-codes.js';
 import { FencepostError, UnexpectedAnswerError } from '../../client/errors.js';
 import { acquireCall, ignoredOption, ignoredOptionError, unsentError } from '../../client/lease/request.js';
-import { dieBy, onStopSignals } from '../../node/process/signals.js';
+import { dieBy, onStopSignals } from '../../server/node/process/signals.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Cluster } from '../connection/cluster.js';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import { environmentName } from '../../config/fields.js';
-import { claimFirstStart, givePermits } from '../../node/give-permits.js';
+import { environmentName } from '../../server/config/fields.js';
+import { claimFirstStart, givePermits } from '../../server/node/give-permits.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { printOutcome } from '../backup/views.js';

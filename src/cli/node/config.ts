@@ -1,8 +1,8 @@
-import { FIELD_NAMES } from '../../config/fields.js';
-import type { ExplainedConfig } from '../../config/load.js';
-import { checkNamedFiles } from '../../credentials/named-files.js';
-import type { NodeConfig } from '../../config/types.js';
-import { formatMembers, formatQuotas } from '../../config/values.js';
+import { FIELD_NAMES } from '../../server/config/fields.js';
+import type { ExplainedConfig } from '../../server/config/load.js';
+import { checkNamedFiles } from '../../server/credentials/named-files.js';
+import type { NodeConfig } from '../../server/config/types.js';
+import { formatMembers, formatQuotas } from '../../server/config/values.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { EXIT, type Io } from '../io.js';

@@ -1,10 +1,10 @@
 /** The flags for a node's settings, which `start` and `config check` share. */
-import { environmentName, FIELDS, flagName, SPELLINGS, unitlessName } from '../../config/fields.js';
-import { examineConfig, type ExaminedConfig } from '../../config/load.js';
-import { REMOVED_SETTINGS } from '../../config/removed-settings.js';
-import { KNOWN_KEYS } from '../../config/sources.js';
-import { UsageError } from '../../config/usage-error.js';
-import type { Kind } from '../../config/values.js';
+import { environmentName, FIELDS, flagName, SPELLINGS, unitlessName } from '../../server/config/fields.js';
+import { examineConfig, type ExaminedConfig } from '../../server/config/load.js';
+import { REMOVED_SETTINGS } from '../../server/config/removed-settings.js';
+import { KNOWN_KEYS } from '../../server/config/sources.js';
+import { UsageError } from '../../server/config/usage-error.js';
+import type { Kind } from '../../server/config/values.js';
 import type { OptionSpec } from '../arguments/command.js';
 import { durationFlagOf } from '../arguments/durations.js';
 import type { Input } from '../arguments/input.js';

@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs';
-import { runNode } from '../../node/process/main.js';
+import { runNode } from '../../server/node/process/main.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Io } from '../io.js';
 import { configurationError, examineSettings, FORM, SETTING_NOTES, SETTING_OPTIONS } from './settings.js';

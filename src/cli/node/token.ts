@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { errorMessage } from '../../base/error-message.js';
-import { newBearerToken } from '../../credentials/access/new-token.js';
-import { parsePolicy } from '../../credentials/access/parse.js';
-import { UsageError } from '../../config/usage-error.js';
+import { newBearerToken } from '../../server/credentials/access/new-token.js';
+import { parsePolicy } from '../../server/credentials/access/parse.js';
+import { UsageError } from '../../server/config/usage-error.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { EXIT } from '../io.js';

@@ -1,5 +1,5 @@
 /** What `outbox run` asks its database, apart from the dispatcher's transactions. */
-import { type QueueStatus, type Stall, stallsOf, statusOf } from '../../guard/postgres/admin/outbox.js';
+import { type QueueStatus, type Stall, stallsOf, statusOf } from '../admin/postgres/outbox.js';
 import { takeConnection, watchUntilGivenBack } from '../../guard/postgres/borrow.js';
 import { REQUIRE_SCHEMA } from '../../guard/postgres/outbox/exchange.js';
 import { withSetupAdvice } from '../../guard/postgres/transaction.js';

@@ -5,7 +5,7 @@ import { Counter, Gauge, Registry } from '@prometheus-io/client';
 import type { Address } from '../../base/address.js';
 import { errorMessage } from '../../base/error-message.js';
 import { withTimeout } from '../../guard/core/timeout.js';
-import { UsageError } from '../../config/usage-error.js';
+import { UsageError } from '../../server/config/usage-error.js';
 import type { QueueReading } from './database.js';
 
 /** A scrape waits this long for the database, which is half of Prometheus's default limit. The next one gets a late result. */

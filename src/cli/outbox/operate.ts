@@ -1,6 +1,6 @@
 /** `outbox status`, `retry` and `discard`. They accept any queue name, because `fencing.outbox_put` does. */
-import { shellWord } from '../../base/shell-word.js';
-import type { PostgresConnection } from '../../guard/postgres/admin/connection.js';
+import { shellWord } from '../output/shell-word.js';
+import type { PostgresConnection } from '../admin/postgres/connection.js';
 import {
   changeMessages,
   type FailedMessage,
@@ -11,7 +11,7 @@ import {
   STALLS_UNKNOWN,
   stallsOf,
   statusOf,
-} from '../../guard/postgres/admin/outbox.js';
+} from '../admin/postgres/outbox.js';
 import type { Input } from '../arguments/input.js';
 import { EXIT, type Io } from '../io.js';
 import { printLines } from '../output/print.js';

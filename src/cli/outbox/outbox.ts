@@ -1,7 +1,7 @@
-import { openFailure } from '../../guard/admin/open-failure.js';
-import type { PostgresConnection } from '../../guard/postgres/admin/connection.js';
-import { connectTo } from '../../guard/postgres/admin/libpq/connector.js';
-import { postgres } from '../../guard/postgres/admin/store.js';
+import { openFailure } from '../admin/open-failure.js';
+import type { PostgresConnection } from '../admin/postgres/connection.js';
+import { connectTo } from '../admin/postgres/libpq/connector.js';
+import { postgres } from '../admin/postgres/store.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, readEndpoints } from '../connection/options.js';
 import { readResource, type Resource } from '../fence/resources.js';

@@ -1,8 +1,8 @@
 /** The pool of `outbox run`. Each of its connections obeys the address as the other commands' connection does. */
-import { loadDriver } from '../../guard/admin/driver.js';
-import { ResourceError } from '../../guard/admin/resource-error.js';
-import { type Client, clientConfig, logIn, LoginRefusedError } from '../../guard/postgres/admin/client.js';
-import { type Connected, connectTo } from '../../guard/postgres/admin/libpq/connector.js';
+import { loadDriver } from '../admin/driver.js';
+import { ResourceError } from '../admin/resource-error.js';
+import { type Client, clientConfig, logIn, LoginRefusedError } from '../admin/postgres/client.js';
+import { type Connected, connectTo } from '../admin/postgres/libpq/connector.js';
 import { takeConnection } from '../../guard/postgres/borrow.js';
 import type { PostgresPool } from '../../guard/postgres/outbox.js';
 import { SILENCE_MS } from '../../guard/postgres/outbox/dispatcher.js';

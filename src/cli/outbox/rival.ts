@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../client/client.js';
-import { ResourceError } from '../../guard/admin/resource-error.js';
+import { ResourceError } from '../admin/resource-error.js';
 import { outboxDomain } from '../../guard/postgres/outbox.js';
 import { mayPass } from '../../guard/postgres/outbox/exchange.js';
 import type { Pool } from './pool.js';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import type { Dispatcher } from 'undici';
-import { codeOf } from '../../guard/admin/resource-error.js';
+import { codeOf } from '../admin/resource-error.js';
 import type { OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Io } from '../io.js';

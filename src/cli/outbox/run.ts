@@ -6,10 +6,10 @@ import { errorMessage } from '../../base/error-message.js';
 import { MAX_TTL_MS } from '../../base/limits.js';
 import { FencepostError } from '../../client/errors.js';
 import type { Lease } from '../../client/lease/lease.js';
-import { openFailure } from '../../guard/admin/open-failure.js';
-import { ResourceError } from '../../guard/admin/resource-error.js';
+import { openFailure } from '../admin/open-failure.js';
+import { ResourceError } from '../admin/resource-error.js';
 import { FenceError, SetupError } from '../../guard/core/sql-errors.js';
-import { tlsAdvice } from '../../guard/postgres/admin/tls-advice.js';
+import { tlsAdvice } from '../admin/postgres/tls-advice.js';
 import { DeliveryError, outboxDispatcher, outboxDomain, type StoredMessage } from '../../guard/postgres/outbox.js';
 import { textOf } from '../../guard/postgres/outbox/delivery.js';
 import {

@@ -3,7 +3,7 @@ import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isLoopback } from '../../base/address.js';
-import { codeOf } from '../../guard/admin/resource-error.js';
+import { codeOf } from '../admin/resource-error.js';
 import type { StoredMessage } from '../../guard/postgres/outbox.js';
 import type { OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';

@@ -1,5 +1,5 @@
 import type { FencepostError } from '../../client/errors.js';
-import type { ResourceError } from '../../guard/admin/resource-error.js';
+import type { ResourceError } from '../admin/resource-error.js';
 import { EXIT, type Io } from '../io.js';
 import { printable, printableJson } from './printable.js';
 import { toned } from './table.js';

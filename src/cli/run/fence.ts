@@ -2,18 +2,18 @@
 import { addAbortListener } from 'node:events';
 import { errorMessage } from '../../base/error-message.js';
 import type { Lease } from '../../client/lease/lease.js';
-import { openFailure } from '../../guard/admin/open-failure.js';
-import { ResourceError } from '../../guard/admin/resource-error.js';
-import { LibpqAddress } from '../../guard/postgres/admin/libpq/address.js';
-import { type Connected, Connector } from '../../guard/postgres/admin/libpq/connector.js';
-import { checkDatabase, probeFailure, probeOptions, raiseFence } from '../../guard/postgres/admin/program-fence.js';
+import { openFailure } from '../admin/open-failure.js';
+import { ResourceError } from '../admin/resource-error.js';
+import { LibpqAddress } from '../admin/postgres/libpq/address.js';
+import { type Connected, Connector } from '../admin/postgres/libpq/connector.js';
+import { checkDatabase, probeFailure, probeOptions, raiseFence } from '../admin/postgres/program-fence.js';
 import {
   changeProblems,
   lockerWarnings,
   requireProtection,
   surveyTables,
   type TableSurvey,
-} from '../../guard/postgres/admin/program-tables.js';
+} from '../admin/postgres/program-tables.js';
 import type { Io } from '../io.js';
 import type { Fence } from './job.js';
 

@@ -2,7 +2,7 @@
 import { constants } from 'node:os';
 import { MAX_CRASH_GRACE_MS, MIN_CRASH_GRACE_MS } from '../../base/lifeline.js';
 import { DEFAULT_TTL_MS, MAX_TTL_MS } from '../../base/limits.js';
-import { isLibpqAddress } from '../../guard/postgres/admin/libpq/address.js';
+import { isLibpqAddress } from '../admin/postgres/libpq/address.js';
 import type { OptionSpec } from '../arguments/command.js';
 import { withoutDriverName } from '../arguments/database-address.js';
 import type { Input } from '../arguments/input.js';

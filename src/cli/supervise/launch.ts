@@ -1,8 +1,8 @@
 /** Starts the command of `run`. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { MARK_VARIABLE, Descendants, type Scope } from '../../watchdog/descendants.js';
-import { readProcess } from '../../watchdog/process-table.js';
+import { MARK_VARIABLE, Descendants, type Scope } from '../../base/os/watchdog/descendants.js';
+import { readProcess } from '../../base/os/watchdog/process-table.js';
 
 /** How a command ended. */
 export type CommandEnd =

@@ -8,9 +8,9 @@ import { LeaseLostError } from '../../client/errors.js';
 import type { Lease } from '../../client/lease/lease.js';
 import { reasonOf } from '../leases/views.js';
 import { type CommandEnd, launch, type LaunchOptions } from './launch.js';
-import type { Scope } from '../../watchdog/descendants.js';
-import { machineMs, type Orders } from '../../watchdog/orders.js';
-import type { Watchdog } from '../../watchdog/watchdog.js';
+import type { Scope } from '../../base/os/watchdog/descendants.js';
+import { machineMs, type Orders } from '../../base/os/watchdog/orders.js';
+import type { Watchdog } from '../../base/os/watchdog/watchdog.js';
 
 /** The command to run and the way to stop it. */
 export interface SuperviseOptions extends LaunchOptions {

@@ -1,7 +1,7 @@
 /** Finds out how `run` is attached to a terminal. */
 import { closeSync, constants, openSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { readProcess } from '../../watchdog/process-table.js';
+import { readProcess } from '../../base/os/watchdog/process-table.js';
 
 /** The relation of this process to a terminal. */
 export interface Terminal {

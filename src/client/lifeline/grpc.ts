@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import type { ChannelOptions, ServiceError } from '@grpc/grpc-js';
 import { LIFELINE_CONNECT_MS } from '../../base/protocol-times.js';
-import { revealSockets } from '../../grpc-internals/credentials.js';
+import { revealSockets } from '../../wire/grpc-internals/credentials.js';
 import { METHOD_OF } from '../../wire/public/methods.js';
 import type { PublicResponse } from '../../wire/public/response-encode.js';
 import { GrpcConnection } from '../rpc/connection.js';

@@ -1,8 +1,8 @@
 /** Sends a bearer token with every call of a connection. */
 import type { Interceptor, StatusObject } from '@grpc/grpc-js';
 import { isLoopback } from '../../base/address.js';
-import { type Connector, connectorCredentials } from '../../grpc-internals/credentials.js';
-import loadGrpc from '../../grpc-internals/load-grpc.cjs';
+import { type Connector, connectorCredentials } from '../../wire/grpc-internals/credentials.js';
+import loadGrpc from '../../wire/grpc-internals/load-grpc.cjs';
 import type { BearerSource } from './bearer-source.js';
 import { replacingTokenStatus } from './status.js';
 import { PLAIN, type Security } from './tls.js';

@@ -1,7 +1,7 @@
 /** The interface for calls to one endpoint, without retries. See `pipeline-channel.ts` and `unary-channel.ts`. */
 import type { Answer, Call, Header } from '../../base/api.js';
 import type { Failure } from '../../base/errors.js';
-import type { Phase } from '../../grpc-internals/connect-phase.js';
+import type { Phase } from '../../wire/grpc-internals/connect-phase.js';
 
 /** The result of one attempt. Code branches on `type` and `cause`. `why` is only for people, and names no endpoint. */
 export type Reply =

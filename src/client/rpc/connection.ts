@@ -5,9 +5,9 @@
  */
 import type { ChannelOptions, ClientOptions } from '@grpc/grpc-js';
 import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS } from '../../base/protocol-times.js';
-import { targetInTurn } from '../../grpc-internals/address-turn.js';
-import { furthest, type Phase } from '../../grpc-internals/connect-phase.js';
-import loadGrpc from '../../grpc-internals/load-grpc.cjs';
+import { targetInTurn } from '../../wire/grpc-internals/address-turn.js';
+import { furthest, type Phase } from '../../wire/grpc-internals/connect-phase.js';
+import loadGrpc from '../../wire/grpc-internals/load-grpc.cjs';
 import { type Dialing, timeoutReason } from './channel.js';
 import { type EventLoop, SYSTEM_LOOP } from './event-loop.js';
 import { GrpcLink, type Link } from './link.js';

@@ -1,6 +1,6 @@
 import type { ChannelCredentials, ChannelOptions, Client, StatusObject } from '@grpc/grpc-js';
-import { type Phase, PhaseTracker } from '../../grpc-internals/connect-phase.js';
-import loadGrpc from '../../grpc-internals/load-grpc.cjs';
+import { type Phase, PhaseTracker } from '../../wire/grpc-internals/connect-phase.js';
+import loadGrpc from '../../wire/grpc-internals/load-grpc.cjs';
 import { PIPELINE_METHOD } from '../../wire/public/pipeline.js';
 import { real } from '../real-time.js';
 

@@ -5,8 +5,8 @@
  */
 import type { StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
-import type { Phase } from '../../grpc-internals/connect-phase.js';
-import loadGrpc from '../../grpc-internals/load-grpc.cjs';
+import type { Phase } from '../../wire/grpc-internals/connect-phase.js';
+import loadGrpc from '../../wire/grpc-internals/load-grpc.cjs';
 import { PIPELINE_CALLS, type PipelineCall } from '../../wire/public/pipeline.js';
 import { ReleaseOrder } from '../lease/release-order.js';
 import type { Channel, Dialing, Reply } from './channel.js';

@@ -2,7 +2,7 @@
 import type { StatusObject } from '@grpc/grpc-js';
 import { IntegerMap } from '../../base/collections/integer-map.js';
 import { errorMessage } from '../../base/error-message.js';
-import type { Phase } from '../../grpc-internals/connect-phase.js';
+import type { Phase } from '../../wire/grpc-internals/connect-phase.js';
 import { MAX_OPERATION_ID, type PipelineCall, readResults, RequestBatch } from '../../wire/public/pipeline.js';
 import { type Reply, type Send, timeoutReason } from './channel.js';
 import type { EventLoop } from './event-loop.js';

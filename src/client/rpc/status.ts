@@ -1,8 +1,8 @@
 /** Turns the gRPC status of a failed call into a {@link Reply}. */
 import type { StatusObject } from '@grpc/grpc-js';
-import type { Phase } from '../../grpc-internals/connect-phase.js';
-import loadGrpc from '../../grpc-internals/load-grpc.cjs';
-import { grpcCauseIn, handshakeProblemIn, systemErrorIn } from '../../grpc-internals/status-text.js';
+import type { Phase } from '../../wire/grpc-internals/connect-phase.js';
+import loadGrpc from '../../wire/grpc-internals/load-grpc.cjs';
+import { grpcCauseIn, handshakeProblemIn, systemErrorIn } from '../../wire/grpc-internals/status-text.js';
 import { failureFromTrailers } from '../../wire/public/status.js';
 import { foreignStatus, type Reply, timeoutReason } from './channel.js';
 

@@ -4,8 +4,8 @@ import { connect, type SecureContext } from 'node:tls';
 import type { ChannelCredentials, Interceptor } from '@grpc/grpc-js';
 import { parseAddress } from '../../base/address.js';
 import { handshakeError } from '../../base/handshake.js';
-import { type Connector, connectorCredentials } from '../../grpc-internals/credentials.js';
-import loadGrpc from '../../grpc-internals/load-grpc.cjs';
+import { type Connector, connectorCredentials } from '../../wire/grpc-internals/credentials.js';
+import loadGrpc from '../../wire/grpc-internals/load-grpc.cjs';
 import { loadContext, type TlsOptions } from './tls-files.js';
 
 /** How a client protects its connections and identifies itself. */

@@ -1,7 +1,7 @@
 /** A {@link Channel} that makes one unary gRPC call for each send. */
 import type { Call } from '../../base/api.js';
 import { errorMessage } from '../../base/error-message.js';
-import loadGrpc from '../../grpc-internals/load-grpc.cjs';
+import loadGrpc from '../../wire/grpc-internals/load-grpc.cjs';
 import { METHOD_OF, encodeCall } from '../../wire/public/methods.js';
 import { type Channel, type Dialing, type Reply, timeoutReason } from './channel.js';
 import { type Connection, GrpcConnection } from './connection.js';

@@ -8,7 +8,7 @@
 import { createHash } from 'node:crypto';
 import { lstat, readFile, realpath, rmdir } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import { nodeFiles, replaceFile, undefinedIfMissing } from '../../storage/files.js';
+import { nodeFiles, replaceFile, undefinedIfMissing } from '../../base/os/files.js';
 import type { Fence, FenceStore } from '../core/fence.js';
 import { Mutex } from '../core/mutex.js';
 import { type Lock, lockFile } from './lock.js';

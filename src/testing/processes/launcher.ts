@@ -2,8 +2,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Orders } from '../../watchdog/orders.js';
-import { Watchdog } from '../../watchdog/watchdog.js';
+import type { Orders } from '../../base/os/watchdog/orders.js';
+import { Watchdog } from '../../base/os/watchdog/watchdog.js';
 import { withoutSettings } from './config.js';
 
 /** Runs the `fencepost` command of the package at `root`. A node writes its log to standard error. */

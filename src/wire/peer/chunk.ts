@@ -3,8 +3,8 @@
  * the connection. This checksum also covers the buffers at both ends.
  */
 import { crc32c } from '../../base/digest.js';
-import type { StoredChunk } from '../../replica/ports.js';
-import type { SnapshotChunk } from '../../replica/types.js';
+import type { StoredChunk } from '../../core/replica/ports.js';
+import type { SnapshotChunk } from '../../core/replica/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { decodeInternal, encode } from '../codec/message.js';
 import * as proto from '../generated/internal.js';

@@ -8,7 +8,7 @@ import { errorMessage } from '../../base/error-message.js';
 import { type Failure, isDenial, type Reason } from '../../base/errors.js';
 import type * as sent from '../../base/generated/internal.js';
 import { MAX_TTL_MS } from '../../base/limits.js';
-import type { CallId, CallResult, Principal } from '../../replica/types.js';
+import type { CallId, CallResult, Principal } from '../../core/replica/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { decodeInternal, encodeInternal } from '../codec/message.js';
 import * as proto from '../generated/internal.js';

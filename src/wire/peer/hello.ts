@@ -1,5 +1,5 @@
 /** Encodes and decodes the handshake and bootstrap messages of `peer.proto`. Every decoder throws `CorruptBytes`. */
-import type { FormRequest, FormResponse, Hello } from '../../replica/types.js';
+import type { FormRequest, FormResponse, Hello } from '../../core/replica/types.js';
 import { decodeInternal, encodeInternal } from '../codec/message.js';
 import * as proto from '../generated/internal.js';
 import { readGenesis, storedGenesis } from '../record/cluster.js';

@@ -1,7 +1,7 @@
 /** Encodes and decodes Raft messages (CoreMessage in `peer.proto`). Streams carry them in frames; see `frames.ts`. */
 import { violation } from '../../base/assert.js';
 import type * as sent from '../../base/generated/internal.js';
-import type { AppendReply, Entry, Message } from '../../raft/types.js';
+import type { AppendReply, Entry, Message } from '../../core/raft/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { decodeInternal, pooledEncoder } from '../codec/message.js';
 import { CoreMessage } from '../generated/internal.js';

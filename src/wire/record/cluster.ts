@@ -4,9 +4,9 @@
  */
 import { FIRST_CLUSTER_VERSION } from '../../base/cluster-version.js';
 import type * as stored from '../../base/generated/internal.js';
-import type { StateSummary } from '../../lease/types.js';
-import type { Configuration } from '../../raft/types.js';
-import type { Genesis } from '../../replica/types.js';
+import type { StateSummary } from '../../core/lease/types.js';
+import type { Configuration } from '../../core/raft/types.js';
+import type { Genesis } from '../../core/replica/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { decodeInternal, encodeInternal } from '../codec/message.js';
 import * as proto from '../generated/internal.js';

@@ -2,8 +2,8 @@
 import { MAX_SLOTS } from '../../base/domain.js';
 import type * as stored from '../../base/generated/internal.js';
 import { MIN_SLOTS } from '../../base/semaphores.js';
-import type { Command } from '../../lease/commands.js';
-import type { EntryCodec } from '../../replica/ports.js';
+import type { Command } from '../../core/lease/commands.js';
+import type { EntryCodec } from '../../core/replica/ports.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { decodeInternal, pooledEncoder } from '../codec/message.js';
 import * as proto from '../generated/internal.js';

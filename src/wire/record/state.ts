@@ -7,7 +7,7 @@ import { domainProblem, leasedDomainProblem } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { plain } from '../../base/plain-bytes.js';
 import type { Revision } from '../../base/revision.js';
-import type { RecordKey, StateRecord } from '../../lease/types.js';
+import type { RecordKey, StateRecord } from '../../core/lease/types.js';
 import { asciiString } from '../codec/ascii.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { decodeInternal, pooledEncoder } from '../codec/message.js';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { Incarnation } from '../../../src/base/ids.js';
 import { pruneSeries } from '../../../src/cli/backup/series.js';
-import { piecesOf } from '../../storage/backup/kit.js';
+import { piecesOf } from '../../server/storage/backup/kit.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 
 const of = (year: number, name = 'shop'): string => `${name}-${year}0101T000000.000Z.backup`;

@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { GetStatusAnswer } from '../../../src/base/api.js';
-import { newBearerToken } from '../../../src/credentials/access/new-token.js';
+import { newBearerToken } from '../../../src/server/credentials/access/new-token.js';
 import { TEST_CA } from '../../support/certificates.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { type Replies, run } from '../kit.js';

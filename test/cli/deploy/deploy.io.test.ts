@@ -1,8 +1,8 @@
 /** The subcommands of `deploy`. The other files test the tasks themselves. */
 import { describe, expect, it } from 'vitest';
-import { parsePolicy } from '../../../src/credentials/access/parse.js';
+import { parsePolicy } from '../../../src/server/credentials/access/parse.js';
 import { outboxDomain } from '../../../src/guard/postgres/outbox.js';
-import { type Action, missingRole } from '../../../src/replica/access/policy.js';
+import { type Action, missingRole } from '../../../src/core/replica/access/policy.js';
 import { NOTHING, run } from '../kit.js';
 import { configAt, deployed, NODES } from './kit.js';
 

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, symli
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { createAuthority } from '../../../src/cli/cert/authority.js';
-import { checkNamedFiles } from '../../../src/credentials/named-files.js';
+import { checkNamedFiles } from '../../../src/server/credentials/named-files.js';
 import { execute } from '../../support/processes/child.js';
 import { fencepost } from '../../support/processes/package.js';
 import { temporaryFolder } from '../../support/cleanup.js';

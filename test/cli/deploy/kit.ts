@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { loadConfig } from '../../../src/config/load.js';
+import { loadConfig } from '../../../src/server/config/load.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { NOTHING, run } from '../kit.js';
 

@@ -2,7 +2,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { checkNamedFiles } from '../../../src/credentials/named-files.js';
+import { checkNamedFiles } from '../../../src/server/credentials/named-files.js';
 import { configAt, deployed, NODES } from './kit.js';
 
 const DAY_US = 86_400_000_000;

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { Descendants, MARK_VARIABLE } from '../../../src/watchdog/descendants.js';
+import { Descendants, MARK_VARIABLE } from '../../../src/base/os/watchdog/descendants.js';
 import { until } from '../../support/until.js';
 
 it.runIf(process.platform === 'linux')(

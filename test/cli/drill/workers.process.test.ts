@@ -1,7 +1,7 @@
 /** Drills workers of many shapes, and checks that no process or folder is left. */
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { readProcesses, readVariable } from '../../../src/watchdog/process-table.js';
+import { readProcesses, readVariable } from '../../../src/base/os/watchdog/process-table.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { FULL_TAG } from '../../support/gate.js';
 import { until } from '../../support/until.js';

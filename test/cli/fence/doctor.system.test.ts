@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { connect as connectCommand } from '../../../src/cli/connection/connect.js';
 import { floorsOf, maxFloor } from '../../../src/cli/fence/floor.js';
 import { connect } from '../../../src/client/index.js';
-import type { StoredFence } from '../../../src/guard/admin/store.js';
+import type { StoredFence } from '../../../src/cli/admin/store.js';
 import { sqliteFence } from '../../../src/guard/sqlite/index.js';
 import { startTestServer } from '../../../src/testing/index.js';
 import { SQLITE, type SqliteConnection } from '../../support/third-party/sqlite.js';

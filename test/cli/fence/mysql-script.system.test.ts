@@ -1,6 +1,6 @@
 /** Tests the splitting of the migration script into statements that a driver can send. */
 import { describe, expect, it } from 'vitest';
-import { statementsOf } from '../../../src/guard/mysql/admin/script.js';
+import { statementsOf } from '../../../src/cli/admin/mysql/script.js';
 import { MIGRATION } from '../../guard/mysql/database.js';
 
 describe('statementsOf', () => {

@@ -1,7 +1,7 @@
 /** `fencepost fence migrate | show | reset` on real MariaDB and MySQL servers. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { outcomeOf } from '../../../src/guard/core/fenced.js';
-import { mysql } from '../../../src/guard/mysql/admin/store.js';
+import { mysql } from '../../../src/cli/admin/mysql/store.js';
 import { mysqlFence, type MysqlFence } from '../../../src/guard/mysql/index.js';
 import { D, lease } from '../../guard/lease.js';
 import { FencedDatabase, MIGRATIONS, series } from '../../guard/mysql/database.js';

@@ -1,7 +1,7 @@
 /** Tests that `fencepost fence doctor` on PostgreSQL reports each problem only while it exists. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import { postgres } from '../../../src/cli/admin/postgres/store.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
 import { newPool, OLDEST_POSTGRES, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';

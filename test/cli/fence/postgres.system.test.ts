@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import { postgres } from '../../../src/cli/admin/postgres/store.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { run } from '../kit.js';
@@ -21,10 +21,10 @@ describe('without a server', () => {
   it('migrate --print prints the packaged SQL files, fences first, without connecting', async () => {
     const { code, out } = await fence(`migrate --print --at ${at}`);
     expect(code).toBe(0);
-    const first = readFileSync('src/guard/postgres/fencing.sql', 'utf8').trimEnd();
+    const first = readFileSync('sql/postgres/fencing.sql', 'utf8').trimEnd();
     expect(out.slice(0, first.length)).toBe(first);
-    for (const name of readdirSync('src/guard/postgres').filter((file) => file.endsWith('.sql')))
-      expect(out).toContain(readFileSync(`src/guard/postgres/${name}`, 'utf8').trimEnd());
+    for (const name of readdirSync('sql/postgres').filter((file) => file.endsWith('.sql')))
+      expect(out).toContain(readFileSync(`sql/postgres/${name}`, 'utf8').trimEnd());
     const json: unknown = JSON.parse((await fence('migrate --print --json --at postgres:')).out);
     expect(json).toEqual({ version: VERSION, sql: expect.stringContaining(out) as string });
   });

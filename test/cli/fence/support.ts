@@ -1,7 +1,7 @@
 /** Runs `fencepost fence` with the database drivers installed in `test/support/third-party`. */
 import { resolve } from 'node:path';
 import type { JudgedFinding } from '../../../src/cli/fence/accept.js';
-import type { Finding } from '../../../src/guard/admin/store.js';
+import type { Finding } from '../../../src/cli/admin/store.js';
 import type { PostgresServer } from '../../support/third-party/postgres.js';
 import { type Replies, run, type Run } from '../kit.js';
 

@@ -2,9 +2,9 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { newBearerToken } from '../../../src/credentials/access/new-token.js';
-import { parsePolicy } from '../../../src/credentials/access/parse.js';
-import { hashOfToken } from '../../../src/server/access/identity.js';
+import { newBearerToken } from '../../../src/server/credentials/access/new-token.js';
+import { parsePolicy } from '../../../src/server/credentials/access/parse.js';
+import { hashOfToken } from '../../../src/server/api/access/identity.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { run } from '../kit.js';
 

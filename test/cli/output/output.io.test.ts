@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import { doctor } from '../../../src/cli/fence/doctor.js';
 import { show } from '../../../src/cli/fence/stored.js';
 import type { Io } from '../../../src/cli/io.js';
-import type { FenceStore } from '../../../src/guard/admin/store.js';
+import type { FenceStore } from '../../../src/cli/admin/store.js';
 import { fencepost } from '../../support/processes/package.js';
 import { endWithTest } from '../../support/cleanup.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Domain } from '../../../src/base/ids.js';
-import { readProcess, readProcesses } from '../../../src/watchdog/process-table.js';
+import { readProcess, readProcesses } from '../../../src/base/os/watchdog/process-table.js';
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
 import { Child } from '../../support/processes/child.js';

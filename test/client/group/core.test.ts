@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import type { LeaseView } from '../../../src/base/api.js';
 import type { RequestId } from '../../../src/base/ids.js';
-import { acquire, acquireOf, granted, release, renew, responseOf } from '../../replica/helpers.js';
+import { acquire, acquireOf, granted, release, renew, responseOf } from '../../core/replica/helpers.js';
 import { ascending, Fleet, TTL_MS } from './fleet.js';
 
 const SHARDS = 14;

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { clientSettings } from '../../../src/client/options.js';
 import { bearerSource } from '../../../src/client/rpc/bearer-source.js';
 import { loopbackConnector } from '../../../src/client/rpc/bearer.js';
-import { newBearerToken } from '../../../src/credentials/access/new-token.js';
+import { newBearerToken } from '../../../src/server/credentials/access/new-token.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 
 const { token, hash } = newBearerToken();

@@ -1,6 +1,6 @@
 /** The databases of the suite. Adapters connect as `app`, which has only the rights that `migrate` grants. */
 import { readFileSync } from 'node:fs';
-import { grantSql } from '../../../src/guard/mysql/admin/grant.js';
+import { grantSql } from '../../../src/cli/admin/mysql/grant.js';
 import * as mysql from '../mysql/database.js';
 import * as postgres from '../postgres/database.js';
 import { MARIADB_AND_MYSQL, type MariadbKind } from '../../support/third-party/mariadb.js';
@@ -21,7 +21,7 @@ export interface Database extends AsyncDisposable {
   readOnlyServer(): Promise<{ readonly port: number } & AsyncDisposable>;
 }
 
-const OUTBOX = readFileSync('src/guard/postgres/outbox.sql', 'utf8');
+const OUTBOX = readFileSync('sql/postgres/outbox.sql', 'utf8');
 export const COUNTERS =
   'create table counters (id integer primary key, domain varchar(255) not null, n integer not null)';
 /** This table is not protected. */

@@ -1,7 +1,7 @@
 /** Checks seeded histories on real servers, and shows with mutants of the SQL that the checker can fail. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { mysql } from '../../../src/guard/mysql/admin/store.js';
-import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import { mysql } from '../../../src/cli/admin/mysql/store.js';
+import { postgres } from '../../../src/cli/admin/postgres/store.js';
 import { MARIADB_AND_MYSQL, MariadbServer } from '../../support/third-party/mariadb.js';
 import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { EXTENDED_TAG, FULL_TAG, runOf, sized } from '../../support/gate.js';

@@ -1,4 +1,4 @@
-import { mysql } from '../../../src/guard/mysql/admin/store.js';
+import { mysql } from '../../../src/cli/admin/mysql/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import type { MariadbServer } from '../../support/third-party/mariadb.js';
 import { advance, attemptFunction, evasions } from './mysql-evasions.js';

@@ -1,7 +1,7 @@
-import { PostgresConnection } from '../../../src/guard/postgres/admin/connection.js';
-import { leaseVariables } from '../../../src/guard/postgres/admin/lease-option.js';
-import { raiseFence } from '../../../src/guard/postgres/admin/program-fence.js';
-import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import { PostgresConnection } from '../../../src/cli/admin/postgres/connection.js';
+import { leaseVariables } from '../../../src/cli/admin/postgres/lease-option.js';
+import { raiseFence } from '../../../src/cli/admin/postgres/program-fence.js';
+import { postgres } from '../../../src/cli/admin/postgres/store.js';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { FOLDER } from '../../cli/fence/support.js';
 import { newPool, type PostgresServer } from '../../support/third-party/postgres.js';

@@ -1,5 +1,5 @@
 /** What the databases of the histories share. Each has the protected table `ledger`, and a role for the application. */
-import type { FenceStore, ResourceKind } from '../../../src/guard/admin/store.js';
+import type { FenceStore, ResourceKind } from '../../../src/cli/admin/store.js';
 import { FOLDER } from '../../cli/fence/support.js';
 
 export const LEVELS = ['read committed', 'repeatable read', 'serializable'] as const;

@@ -1,8 +1,8 @@
 /** Tests what an operator does beside running guards: migrations, partial protection, maintenance and pruning. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
-import type { FenceStore, Protection } from '../../../src/guard/admin/store.js';
+import type { FenceStore, Protection } from '../../../src/cli/admin/store.js';
 import { outcomeOf } from '../../../src/guard/core/fenced.js';
-import { mysql } from '../../../src/guard/mysql/admin/store.js';
+import { mysql } from '../../../src/cli/admin/mysql/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { FOLDER } from '../../cli/fence/support.js';
 import {

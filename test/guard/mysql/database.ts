@@ -112,5 +112,5 @@ export class FencedDatabase implements AsyncDisposable {
 }
 
 function read(name: string): string {
-  return readFileSync(join('src/guard/mysql', name), 'utf8');
+  return readFileSync(join('sql/mysql', name), 'utf8');
 }

@@ -1,6 +1,6 @@
 /** The SQL files of earlier versions of the schema, from which the tests of migrations start. */
 import type { TestContext } from 'vitest';
-import { findCommit, releasedFiles } from '../../suites/compat/history.js';
+import { findCommit, placesOf, releasedFiles } from '../../suites/compat/history.js';
 
 /** For each version, the commit whose files users have installed. */
 const COMMITS = {
@@ -19,6 +19,9 @@ export type OldVersion = keyof typeof COMMITS;
 export async function oldSchema(version: OldVersion, context: TestContext): Promise<string> {
   const commit = await findCommit(COMMITS[version]);
   if (commit === undefined) return context.skip(`version ${version} of the schema is missing: git fetch --unshallow`);
-  const files = await releasedFiles({ commit }, 'src/guard/mysql/fencing.sql', 'src/guard/mysql/protect.sql');
+  const files = await releasedFiles(
+    { commit },
+    ...['sql/mysql/fencing.sql', 'sql/mysql/protect.sql'].flatMap(placesOf),
+  );
   return [...files.values()].join('');
 }

@@ -3,7 +3,7 @@ import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { mysql } from '../../../src/guard/mysql/admin/store.js';
+import { mysql } from '../../../src/cli/admin/mysql/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { execute } from '../../support/processes/child.js';
 import { IpcChild } from '../../support/processes/ipc-child.js';

@@ -1,6 +1,6 @@
 /** Tests the lease that a connection gets as an option, for programs that own their transactions. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import { postgres } from '../../../src/cli/admin/postgres/store.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { D } from '../lease.js';
 import { FencedDatabase, refused } from './database.js';

@@ -81,5 +81,5 @@ export async function refused(work: Promise<unknown>, code: string): Promise<unk
 }
 
 function read(name: string): string {
-  return readFileSync(join('src/guard/postgres', name), 'utf8');
+  return readFileSync(join('sql/postgres', name), 'utf8');
 }

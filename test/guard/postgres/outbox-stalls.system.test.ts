@@ -1,6 +1,6 @@
 /** What can hold up the outbox: the dispatcher gets past it, or the database names it. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import { postgres } from '../../../src/cli/admin/postgres/store.js';
 import {
   DeliveryError,
   type DispatcherOptions,

@@ -19,7 +19,7 @@ import {
   type OutboxEntry,
   type OutboxMessage,
 } from '../../../src/guard/postgres/outbox.js';
-import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import { postgres } from '../../../src/cli/admin/postgres/store.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
@@ -28,7 +28,7 @@ import { readCompressed } from '../../suites/compat/compressed.js';
 import { FencedDatabase, refused } from './database.js';
 import { describeEach } from '../../support/matrix.js';
 
-const OUTBOX = readFileSync('src/guard/postgres/outbox.sql', 'utf8');
+const OUTBOX = readFileSync('sql/postgres/outbox.sql', 'utf8');
 const US = 'orders/us';
 const lease = (token: number, domain: string): FencedLease => ({
   domain,

@@ -1,6 +1,6 @@
 /** Tests what an existing application needs of a protected table: partial protection, maintenance and deploys. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import { postgres } from '../../../src/cli/admin/postgres/store.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { D } from '../lease.js';

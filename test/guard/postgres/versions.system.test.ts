@@ -1,7 +1,7 @@
 /** Tests the upgrade from version 7 of the schema, and `migrate` beside a newer version. */
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import { postgres } from '../../../src/cli/admin/postgres/store.js';
 import { addressOf, doctor, fence } from '../../cli/fence/support.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { readCompressed } from '../../suites/compat/compressed.js';

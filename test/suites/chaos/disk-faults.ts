@@ -5,10 +5,10 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nextInt, type Random } from '../../../src/base/random.js';
-import { isOneRepairTooMany } from '../../../src/base/repair.js';
-import { SET_ASIDE_FOLDER } from '../../../src/storage/directory.js';
-import { nodeFiles } from '../../../src/storage/files.js';
-import { readRepairs } from '../../../src/storage/repairs-file.js';
+import { isOneRepairTooMany } from '../../../src/core/replica/repair/types.js';
+import { SET_ASIDE_FOLDER } from '../../../src/server/storage/directory.js';
+import { nodeFiles } from '../../../src/base/os/files.js';
+import { readRepairs } from '../../../src/server/storage/repairs-file.js';
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import {
   damageManifest,

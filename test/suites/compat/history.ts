@@ -31,6 +31,11 @@ export async function buildRelease(release: Release, context: TestContext): Prom
   return buildCommit(release.commit);
 }
 
+/** The paths at which some commit has this file or folder. Older commits keep the SQL files beside the guards. */
+export function placesOf(path: string): string[] {
+  return [...new Set([path, path.replace(/^sql\//, 'src/guard/')])];
+}
+
 /** The text of each file that a release has in or under `paths`, by path. Empty if this checkout lacks the release. */
 export async function releasedFiles(
   { commit }: Pick<Release, 'commit'>,

@@ -2,10 +2,10 @@
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ownerOf } from '../../../src/storage/directory.js';
-import { nodeFiles } from '../../../src/storage/files.js';
-import { openStore } from '../../../src/storage/open.js';
-import { Reports } from '../../storage/fixtures.js';
+import { ownerOf } from '../../../src/server/storage/directory.js';
+import { nodeFiles } from '../../../src/base/os/files.js';
+import { openStore } from '../../../src/server/storage/open.js';
+import { Reports } from '../../server/storage/fixtures.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { readFixtures } from './manifest.js';
 

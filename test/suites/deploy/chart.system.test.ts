@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 import { writeCertificates } from '../../../src/cli/cert/folder.js';
-import { loadConfig } from '../../../src/config/load.js';
+import { loadConfig } from '../../../src/server/config/load.js';
 import { helm, NO_KUBERNETES } from '../../support/third-party/control-plane.js';
 import { checkSchema, type Manifest, NO_SCHEMAS, parseManifests } from '../../support/third-party/kubernetes.js';
 import { endWithTest, temporaryFolder } from '../../support/cleanup.js';

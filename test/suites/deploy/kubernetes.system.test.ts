@@ -3,10 +3,10 @@ import { readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { writeCertificates } from '../../../src/cli/cert/folder.js';
-import { environmentName, FIELD_NAMES } from '../../../src/config/fields.js';
-import { loadConfig } from '../../../src/config/load.js';
-import { createLog } from '../../../src/log/log.js';
-import { loadTls } from '../../../src/credentials/tls/node-tls.js';
+import { environmentName, FIELD_NAMES } from '../../../src/server/config/fields.js';
+import { loadConfig } from '../../../src/server/config/load.js';
+import { createLog } from '../../../src/server/log/log.js';
+import { loadTls } from '../../../src/server/credentials/tls/node-tls.js';
 import { checkSchema, type Manifest, NO_SCHEMAS, readManifest } from '../../support/third-party/kubernetes.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 

@@ -227,7 +227,7 @@ test(
     const cwd = temporaryFolder();
     const claims = [0, 1, 2].map((at) => join(cwd, `data-fencepost-${at}`));
     for (const claim of claims) mkdirSync(join(claim, 'data/old'), { recursive: true });
-    cpSync('test/storage/backup/fixtures', join(cwd, 'backups'), { recursive: true });
+    cpSync('test/server/storage/backup/fixtures', join(cwd, 'backups'), { recursive: true });
     const runbook = readFileSync('docs/operations/kubernetes.md', 'utf8').split('\n## Restore')[1] ?? '';
     const steps = [...runbook.matchAll(/```sh\n(.*?)```/gs)].map(([, code = '']) => code.replace(/^ {3}/gm, ''));
     const given = {

@@ -1,9 +1,9 @@
 /** Derives the JSON Schema of a configuration file from the node's settings. */
 import { z } from 'zod';
 import { MAX_MEMBERS, MAX_PREFIX_QUOTAS, MAX_QUOTA } from '../../../src/base/limits.js';
-import { FIELDS, SPELLINGS, unitlessName } from '../../../src/config/fields.js';
-import type { NodeConfig } from '../../../src/config/types.js';
-import { BOOLEANS } from '../../../src/config/values.js';
+import { FIELDS, SPELLINGS, unitlessName } from '../../../src/server/config/fields.js';
+import type { NodeConfig } from '../../../src/server/config/types.js';
+import { BOOLEANS } from '../../../src/server/config/values.js';
 
 type Schema = Readonly<Record<string, unknown>>;
 

@@ -308,7 +308,7 @@ test("a restore leaves no backup on a host, and keeps a host's own file of that 
   const { folder, hosts, read, deploy } = await emptySite(context);
   // The fixture is a backup of the cluster "test".
   await deploy(`${CREATE.replace('shop', 'test')} --skip-checks`);
-  cpSync('test/storage/backup/fixtures/format-1.backup', join(folder, 'shop.backup'));
+  cpSync('test/server/storage/backup/fixtures/format-1.backup', join(folder, 'shop.backup'));
   writeFileSync(hosts.a.path('root/shop.backup'), 'mine');
   const { code, out, err } = await deploy('restore shop.backup --grant-freeze 62s --yes --skip-checks');
   expect(code, out + err).toBe(0);

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, type TestContext } from 'vitest';
-import { EXIT } from '../../../src/node/process/main.js';
+import { EXIT } from '../../../src/server/node/process/main.js';
 import { Child } from '../../support/processes/child.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
 import { probe, untilReadyz } from '../../support/processes/http.js';

@@ -16,7 +16,7 @@ function filesBelow(folder: string): string[] {
 
 const FILES = [
   ...readdirSync('.').filter((name) => /\.(md|ts|js|cjs)$/.test(name)),
-  ...['clients', 'cluster', 'docs', 'examples', 'proto/fencepost', 'scripts', 'src', 'test'].flatMap(filesBelow),
+  ...['clients', 'cluster', 'docs', 'examples', 'proto/fencepost', 'scripts', 'sql', 'src', 'test'].flatMap(filesBelow),
 ];
 const PAGES = FILES.filter((file) => file.endsWith('.md'));
 
@@ -87,7 +87,7 @@ it('comments and messages name only headings that exist', () => {
 });
 
 it('pages, comments and messages name only files that exist', () => {
-  const mention = /(?<![\w/.-])(?:docs|src|test|scripts)\/[\w./-]+\.(?:md|ts|txt|sql|pml|json|js)\b/g;
+  const mention = /(?<![\w/.-])(?:docs|src|sql|test|scripts)\/[\w./-]+\.(?:md|ts|txt|sql|pml|json|js)\b/g;
   // Tests invent paths, a lock file lists those of other packages, and editions those of a release.
   const missing = FILES.filter((file) => !/\.test\.ts$|package-lock|\/editions\.ts$/.test(file)).flatMap((file) =>
     (read(file).match(mention) ?? []).filter((path) => !existsSync(path)).map((path) => `${file}: ${path}`),

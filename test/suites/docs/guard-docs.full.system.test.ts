@@ -181,7 +181,7 @@ describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) =
     Object.assign(process.env, { PGHOST: host, PGPORT: String(at), PGUSER: user, PGDATABASE: name });
     const pool = database.pool();
     for (const file of ['fencing', 'protect', 'outbox']) {
-      await pool.query(readFileSync(`src/guard/postgres/${file}.sql`, 'utf8'));
+      await pool.query(readFileSync(`sql/postgres/${file}.sql`, 'utf8'));
     }
     await pool.query(`
       create table stock (sku text, qty int); insert into stock values ('a', 10);
@@ -197,7 +197,7 @@ describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) =
     if (mariadb === undefined || missing.mariadb !== undefined) return;
     running.push((maria = await MariadbServer.start(mariadb)));
     instead.set("{ database: 'app' }", JSON.stringify(maria.connection));
-    for (const file of ['fencing', 'protect']) maria.apply(readFileSync(`src/guard/mysql/${file}.sql`, 'utf8'));
+    for (const file of ['fencing', 'protect']) maria.apply(readFileSync(`sql/mysql/${file}.sql`, 'utf8'));
     maria.apply(`
       create table stock (sku varchar(10) primary key, qty int); insert into stock values ('a', 10);
       create table account (id int primary key, balance bigint); insert into account values (7, 100);

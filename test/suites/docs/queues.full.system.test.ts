@@ -75,7 +75,7 @@ async function run(program: string): Promise<string[]> {
   if (postgres === undefined) throw new Error('no PostgreSQL is listed');
   await using database = await PostgresServer.start(postgres);
   const pool = database.pool();
-  await pool.query(readFileSync('src/guard/postgres/fencing.sql', 'utf8'));
+  await pool.query(readFileSync('sql/postgres/fencing.sql', 'utf8'));
   await pool.query(`create table stock as select 'a' as sku, 0 as qty; ${blocksIn(PAGE, 'sql').join('')}`);
   await using project = await UserProject.create();
   for (const name of ['amqplib', 'kafkajs', 'pg'])

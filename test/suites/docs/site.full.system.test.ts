@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { extname, join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { freePort } from '../../../src/testing/processes/ports.js';
-import { chromiumMissing, openTab } from '../../dashboard/browser/browser.js';
+import { chromiumMissing, openTab } from '../../server/dashboard/browser/browser.js';
 import { releaseFolder, releaseMissing } from '../package/release-tools.js';
 
 const TYPES: Readonly<Record<string, string>> = {

@@ -65,7 +65,7 @@ short logs[18];
 #error "logs is too short"
 #endif
 
-/* The leader's state (src/replica/leadership.ts). It is all zero while the member does not lead. */
+/* The leader's state (src/core/replica/leadership.ts). It is all zero while the member does not lead. */
 bool leads[MEMBERS];
 bool ready[MEMBERS];   /* the leader's own no-op is applied */
 byte first[MEMBERS];   /* offset of that no-op */
@@ -76,7 +76,7 @@ byte version[MEMBERS]; /* applied state: number of Checkpoints and ClearCheckpoi
 byte noted[MEMBERS];   /* applied state: checkpointed remaining time + 1, or 0 for no checkpoint */
 bool closed[MEMBERS];  /* applied state: grants are frozen until EndFreeze */
 byte left[MEMBERS];    /* lease timer: time until expiry; while closed, time until the freeze ends */
-byte decided[MEMBERS]; /* index of the leader's latest Checkpoint (src/replica/expiry/clock.ts, checkpointIndex) */
+byte decided[MEMBERS]; /* index of the leader's latest Checkpoint (src/core/replica/expiry/clock.ts, checkpointIndex) */
 byte open[MEMBERS];    /* index of the leader's pending Expire or EndFreeze */
 byte round[MEMBERS];   /* ReadIndex round: 0 none, 1 sent, 2 a majority has replied and the replies are in flight */
 
@@ -140,7 +140,7 @@ hidden byte effect;
 
 /*
  * A lease counts as checkpointed as soon as a Checkpoint is proposed, and regardless of which leader wrote it
- * (src/replica/expiry/renewal.ts, isCheckpointed).
+ * (src/core/replica/expiry/renewal.ts, isCheckpointed).
  */
 #if defined(NO_VOID)
 #define flagged(n) false
@@ -163,7 +163,7 @@ inline endCall(c) {
   called[c] = 0; age[c] = 0; waits[c] = 0; needs[c] = 0
 }
 
-/* A leader that steps down discards its calls, rounds and lease timer (src/replica/leadership.ts, syncLeadership). */
+/* A leader that steps down discards its calls, rounds and lease timer (src/core/replica/leadership.ts, syncLeadership). */
 inline stopLeading(n) {
 #ifdef CLOCK_KEPT
   keptToken[n] = token[n]; keptLeft[n] = left[n];
@@ -185,7 +185,7 @@ inline stopLeading(n) {
   od
 }
 
-/* Member v receives a message whose term is at least its own (src/raft/receive.ts). */
+/* Member v receives a message whose term is at least its own (src/core/raft/receive.ts). */
 inline follow(v, t) {
   if
   :: leads[v] -> stopLeading(v)
@@ -198,7 +198,7 @@ inline follow(v, t) {
 inline judge(n) {
   committed = applied[n];
 #ifdef TRANSFERS
-  /* src/replica/expiry/tracking.ts */
+  /* src/core/replica/expiry/tracking.ts */
   if
   :: kindOf(e) == CHECKPOINT && tokOf(e) == token[n] && (counted == 0 || counted > argOf(e) + 1) -> counted = argOf(e) + 1
 #ifndef DEADLINE_KEPT
@@ -248,7 +248,7 @@ inline renewClock(n, c) {
 
 /*
  * Appends a ClearCheckpoint after the call has arrived. The response waits until that entry is applied
- * (src/replica/expiry/renewal.ts, renewOne).
+ * (src/core/replica/expiry/renewal.ts, renewOne).
  */
 inline voidIfFlagged(n, c) {
   if
@@ -262,7 +262,7 @@ inline voidIfFlagged(n, c) {
   fi
 }
 
-/* Continues the call of client c if it waited for the entry just applied (src/replica/apply.ts, afterApply). */
+/* Continues the call of client c if it waited for the entry just applied (src/core/replica/apply.ts, afterApply). */
 inline settleCall(n, c) {
   if
   :: called[c] == n + 1 && needs[c] == applied[n] ->
@@ -280,7 +280,7 @@ inline settleCall(n, c) {
   fi
 }
 
-/* Expire is a compare-and-set on term and version (src/lease/release.ts). */
+/* Expire is a compare-and-set on term and version (src/core/lease/release.ts). */
 #ifdef EXPIRE_OF_ANY_TERM
 #define ofItsTerm(e) true
 #else
@@ -292,7 +292,7 @@ inline settleCall(n, c) {
 #define unchanged(n, e) (argOf(e) == version[n])
 #endif
 
-/* Applies the entry at index applied + 1 (src/lease/apply.ts), then continues the calls that wait for it. */
+/* Applies the entry at index applied + 1 (src/core/lease/apply.ts), then continues the calls that wait for it. */
 inline applyNext(n) {
   e = at(n, applied[n]);
   applied[n]++;
@@ -341,7 +341,7 @@ inline applyNext(n) {
 
 /*
  * The leader's no-op is applied, so the lease timer starts with the full TTL or the checkpointed time
- * (src/replica/leadership.ts, becomeReady).
+ * (src/core/replica/leadership.ts, becomeReady).
  */
 inline becomeReady(n) {
   ready[n] = 1;
@@ -381,7 +381,7 @@ inline commit(n) {
   fi
 }
 
-/* The votes of n and v are one step, because a vote is durable before it is sent (src/raft/election.ts). */
+/* The votes of n and v are one step, because a vote is durable before it is sent (src/core/raft/election.ts). */
 #ifdef VOTE_FOR_ANY_LOG
 #define upToDate(n, v) true
 #else
@@ -418,7 +418,7 @@ inline elect(n, v, w) {
 #endif
 }
 
-/* Replicates the first entry at which v differs, and truncates v's log from there (src/raft/follower.ts). */
+/* Replicates the first entry at which v differs, and truncates v's log from there (src/core/raft/follower.ts). */
 #define canAppend(n, v) (leads[n] && term[v] <= term[n] && !(length[v] == length[n] && has(v, n, length[n] - 1)))
 inline appendTo(n, v) {
   follow(v, term[n]);
@@ -441,7 +441,7 @@ inline appendTo(n, v) {
   fi
 }
 
-/* Member v replies to the round in flight, which needs no disk write (src/raft/read-index.ts). */
+/* Member v replies to the round in flight, which needs no disk write (src/core/raft/read-index.ts). */
 #define canConfirm(n, v) (leads[n] && round[n] == 1 && term[v] <= term[n])
 inline confirm(n, v) {
   follow(v, term[n]);
@@ -533,7 +533,7 @@ inline answer(c) {
 #define remaining(n) (left[n])
 #endif
 #ifdef TRANSFERS
-/* Before a leadership transfer, a leader may checkpoint any lease, also repeatedly (src/replica/expiry/before-transfer.ts). */
+/* Before a leadership transfer, a leader may checkpoint any lease, also repeatedly (src/core/replica/expiry/before-transfer.ts). */
 #define checkpointDue(n) true
 #else
 #define checkpointDue(n) (decided[n] <= applied[n] && noted[n] == 0 && left[n] <= TTL / 2)
@@ -627,7 +627,7 @@ inline formAgain(greatest, own) {
 
 #ifdef ROLL_BACK
 /*
- * The leader appends the clock of a majority (src/replica/revisions/advance.ts). Before the rollback it is 10 or 20, in
+ * The leader appends the clock of a majority (src/core/replica/revisions/advance.ts). Before the rollback it is 10 or 20, in
  * any order, so clocks may be set back. After the rollback it is above ERASED, as the guarantee assumes.
  */
 #define canAdvance(n) (ready[n] && !full(n) && (!advanced[n] || !rolledBack))

@@ -16,13 +16,13 @@ const SETTINGS = [
   'tsconfig.base.json',
   'src/tsconfig.json',
   'src/tsconfig.pure.json',
-  'src/dashboard/tsconfig.json',
+  'src/server/dashboard/tsconfig.json',
 ];
 
-const CORE = ['src/base', 'src/raft', 'src/lease', 'src/replica', 'src/bootstrap'];
-const GRPC_USERS = ['src/client', 'src/transport', 'src/server/grpc', 'src/guard/grpc'];
-const SOURCES = [...CORE, ...GRPC_USERS, 'src/dashboard', 'src/server/http', 'src/guard/core'];
-const FOLDERS = [...SOURCES, 'src/grpc-internals', 'test'];
+const CORE = ['src/base', 'src/core/raft', 'src/core/lease', 'src/core/replica', 'src/core/bootstrap'];
+const GRPC_USERS = ['src/client', 'src/server/transport', 'src/server/api/grpc', 'src/guard/grpc'];
+const SOURCES = [...CORE, ...GRPC_USERS, 'src/server/dashboard', 'src/server/api/http', 'src/guard/core'];
+const FOLDERS = [...SOURCES, 'src/wire/grpc-internals', 'test'];
 
 interface Rule {
   /** The name under which oxlint reports the rule. */
@@ -73,7 +73,7 @@ const LINT_RULES: readonly Rule[] = [
   },
   {
     code: 'eslint(no-restricted-properties)',
-    folders: ['src/dashboard'],
+    folders: ['src/server/dashboard'],
     violations: [
       'cell.innerHTML = holder;',
       'cell.outerHTML = holder;',
@@ -150,9 +150,9 @@ it('the linter reports each violation in the folders of its rule, and nowhere el
 
 it('the compiler rejects the functions of a host in the core, and nowhere else', () => {
   const lines = [...NEEDS_A_HOST, 'Math.floor(1.5);'];
-  const project = plant([...CORE, 'src/node'], lines);
+  const project = plant([...CORE, 'src/server/node'], lines);
   // A project without any file is an error.
-  writeFileSync(join(project, 'src/dashboard/main.ts'), '');
+  writeFileSync(join(project, 'src/server/dashboard/main.ts'), '');
   const output = run(project, '@typescript/native/bin/tsc', '-b', 'src');
 
   const reported = [...output.matchAll(/^(.+)\/planted\.ts\((\d+),/gm)].map(

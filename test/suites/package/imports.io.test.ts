@@ -40,8 +40,10 @@ describe('the main export', () => {
   const graph = graphOf('client/index.js');
 
   it('loads only the client, its hooks into grpc-js, the public wire format and the base module', () => {
-    expect(roomsOf(graph)).toEqual(['base', 'client', 'grpc-internals', 'wire']);
-    expect(graph.files.filter((file) => /^wire\/(?!public\/|codec\/|generated\/(v1|google))/.test(file))).toEqual([]);
+    expect(roomsOf(graph)).toEqual(['base', 'client', 'wire']);
+    expect(
+      graph.files.filter((file) => /^wire\/(?!grpc-internals\/|public\/|codec\/|generated\/(v1|google))/.test(file)),
+    ).toEqual([]);
     expect(graph.files).toContain('client/lease/renewer.js');
     expect(graph.files).toContain('wire/public/methods.js');
   });
@@ -90,9 +92,7 @@ describe('the other exports', () => {
     'sqlite/index',
   ])('guard/%s loads only the guard and base modules, and no driver', (guard) => {
     const graph = graphOf(`guard/${guard}.js`);
-    // The fence file shares the node's atomic replacement of a file.
-    const others = graph.files.filter((file) => !/^(base|guard)\//.test(file));
-    expect(others.sort()).toEqual(guard === 'memory' ? ['storage/files.js', 'storage/read-from-disk.js'] : []);
+    expect(graph.files.filter((file) => !/^(base|guard)\//.test(file))).toEqual([]);
     expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual([]);
   });
 
@@ -115,12 +115,12 @@ describe('the other exports', () => {
     const path = createRequire(import.meta.url).resolve(`fencepost/guard/${guard}/${name}.sql`);
     expect(readFileSync(path, 'utf8')).toContain(line);
     const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as { files: string[] };
-    expect(manifest.files).toContain(`src/guard/${guard}/*.sql`);
+    expect(manifest.files).toContain(`sql/${guard}/*.sql`);
   });
 
   it('fencepost/testing loads a whole node, which shows that the import scan works', () => {
     expect(roomsOf(graphOf('testing/index.js'))).toEqual(
-      expect.arrayContaining(['client', 'node', 'server', 'replica', 'raft', 'lease', 'testing']),
+      expect.arrayContaining(['client', 'core', 'server', 'testing']),
     );
   });
 });

@@ -212,7 +212,7 @@ describe('npm run release', () => {
 it('the version check reports stale copies until `npm version` writes them', async () => {
   const copy = mkdtempSync(join(project.home, 'copy-'));
   await output('tar', '-xzf', TARBALL, '-C', copy, '--strip-components=1');
-  for (const unpacked of ['scripts', 'src/opentelemetry', 'test/suites/clients/conformance/telemetry'])
+  for (const unpacked of ['scripts', 'src/client/opentelemetry', 'test/suites/clients/conformance/telemetry'])
     cpSync(unpacked, join(copy, unpacked), { recursive: true });
   const check = (): Promise<string> => output(process.execPath, join(copy, 'scripts/version.js'));
   writeFileSync(join(copy, 'package.json'), JSON.stringify({ ...MANIFEST, version: '98.0.0' }));

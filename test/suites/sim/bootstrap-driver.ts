@@ -1,9 +1,9 @@
 import type { Incarnation, NodeId } from '../../../src/base/ids.js';
-import type { Bootstrap, BootstrapEffect, BootstrapEvent } from '../../../src/bootstrap/machine.js';
-import type { DirectoryRetry } from '../../../src/node/directory-retry.js';
-import type { Store } from '../../../src/replica/ports.js';
-import type { FormRequest, FormResponse, Genesis, Hello, ListedMember, Time } from '../../../src/replica/types.js';
-import type { Transport } from '../../../src/transport/transport.js';
+import type { Bootstrap, BootstrapEffect, BootstrapEvent } from '../../../src/core/bootstrap/machine.js';
+import type { DirectoryRetry } from '../../../src/server/node/directory-retry.js';
+import type { Store } from '../../../src/core/replica/ports.js';
+import type { FormRequest, FormResponse, Genesis, Hello, ListedMember, Time } from '../../../src/core/replica/types.js';
+import type { Transport } from '../../../src/server/transport/transport.js';
 import type { Disk } from './ports.js';
 
 /** The tick interval of the bootstrap, and the timeout of one request to a peer. */
@@ -41,7 +41,7 @@ export interface BootstrapPorts {
   readonly failed: (error: unknown) => void;
 }
 
-/** Drives the production bootstrap state machine over the simulated network and disk, as `src/node` does. */
+/** Drives the production bootstrap state machine over the simulated network and disk, as `src/server/node` does. */
 export class SimBootstrap {
   readonly #bootstrap: Bootstrap;
   readonly #ports: BootstrapPorts;

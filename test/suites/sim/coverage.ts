@@ -1,4 +1,4 @@
-import type { Meter } from '../../../src/replica/metrics.js';
+import type { Meter } from '../../../src/core/replica/metrics.js';
 
 /** Counts how often each fault and each rare path occurred. `expected-coverage.ts` lists those that must occur. */
 export class Coverage {

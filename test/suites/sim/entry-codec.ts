@@ -1,5 +1,5 @@
-import type { Command } from '../../../src/lease/commands.js';
-import type { EntryCodec } from '../../../src/replica/ports.js';
+import type { Command } from '../../../src/core/lease/commands.js';
+import type { EntryCodec } from '../../../src/core/replica/ports.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
 import { deepFreeze } from '../scenario/harness/freeze.js';
 

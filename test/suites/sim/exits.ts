@@ -1,6 +1,6 @@
 /** What the supervisor and the operator do when a member's process exits by itself. */
-import { RolledBack } from '../../../src/raft/rollback.js';
-import { FaultyMemory } from '../../../src/storage/rewrite.js';
+import { RolledBack } from '../../../src/core/raft/rollback.js';
+import { FaultyMemory } from '../../../src/server/storage/rewrite.js';
 import { ByteDisk } from './disk/byte-disk.js';
 import { isInjected } from './disk/device.js';
 import type { OperatedWorld, Restore } from './faults/restore.js';

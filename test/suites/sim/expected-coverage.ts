@@ -1,4 +1,4 @@
-import { REPAIR_CAUSES } from '../../../src/base/repair.js';
+import { REPAIR_CAUSES } from '../../../src/core/replica/repair/types.js';
 import { EPISODES } from './faults/scripted/lifelines/episodes.js';
 import { SCENARIOS } from './faults/scripted/scenarios.js';
 

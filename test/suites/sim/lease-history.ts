@@ -1,10 +1,10 @@
 /** The history of a simulated process: the production recorder and queries over a folder in memory. */
-import { type Block, joined, mayJoin, partAfter } from '../../../src/history/block.js';
-import type { OwnHistory } from '../../../src/history/history.js';
-import type { Source } from '../../../src/history/page.js';
-import { Recorder } from '../../../src/history/recorder.js';
-import { readStretch } from '../../../src/history/stretch.js';
-import type { Context } from '../../../src/replica/state.js';
+import { type Block, joined, mayJoin, partAfter } from '../../../src/server/history/block.js';
+import type { OwnHistory } from '../../../src/server/history/history.js';
+import type { Source } from '../../../src/server/history/page.js';
+import { Recorder } from '../../../src/server/history/recorder.js';
+import { readStretch } from '../../../src/server/history/stretch.js';
+import type { Context } from '../../../src/core/replica/state.js';
 
 /** Stands in for `LocalHistory`, whose files and compression cannot run in virtual time. */
 export class SimHistory implements OwnHistory {

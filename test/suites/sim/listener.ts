@@ -1,9 +1,9 @@
 import { failure } from '../../../src/base/errors.js';
 import type { NodeId } from '../../../src/base/ids.js';
-import { findRequest } from '../../../src/lease/lookup.js';
-import { type Context, failed, headerOf } from '../../../src/replica/state.js';
-import type { Event } from '../../../src/replica/types.js';
-import { WatchTable } from '../../../src/server/admission/watch-table.js';
+import { findRequest } from '../../../src/core/lease/lookup.js';
+import { type Context, failed, headerOf } from '../../../src/core/replica/state.js';
+import type { Event } from '../../../src/core/replica/types.js';
+import { WatchTable } from '../../../src/server/api/admission/watch-table.js';
 import { TTL_LIMITS } from './clients/codec.js';
 import type { Server } from './ports.js';
 import { type ServerPorts, SimServer } from './rpc/server.js';
@@ -76,7 +76,7 @@ export class Listener {
     };
   };
 
-  /** Fails the calls that a stopped replica has left open, as `src/node/node.ts` does. */
+  /** Fails the calls that a stopped replica has left open, as `src/server/node/node.ts` does. */
   drain(): void {
     const result = failed(failure('SHUTTING_DOWN', 'the node is stopping'));
     this.calls.endAll(headerOf(this.#replica, result), result);

@@ -3,21 +3,21 @@ import type { AccessRules } from '../../../src/base/generated/internal.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../../src/base/ids.js';
 import { nextUint32 } from '../../../src/base/random.js';
 import type { Revision } from '../../../src/base/revision.js';
-import { createBootstrap } from '../../../src/bootstrap/machine.js';
-import { type DirectorySteps, openDataDirectory } from '../../../src/node/data-directory.js';
-import { DirectoryRetry } from '../../../src/node/directory-retry.js';
-import { createExecutor } from '../../../src/node/executor.js';
-import { isCommittedMember } from '../../../src/raft/replacement.js';
-import type { Member, MemberAddress } from '../../../src/raft/types.js';
-import type { EntryCodec, Store } from '../../../src/replica/ports.js';
-import { createCalendar } from '../../../src/node/calendar.js';
-import { createReplica, type Replica } from '../../../src/replica/replica.js';
-import type { Event, Genesis, Time } from '../../../src/replica/types.js';
-import type { RestoredState } from '../../../src/storage/format/restore.js';
-import type { Replacement } from '../../../src/storage/replace.js';
-import { retirementOfFailing } from '../../../src/storage/retired.js';
-import { isClientCall } from '../../../src/transport/snapshot-throttle.js';
-import type { Transport } from '../../../src/transport/transport.js';
+import { createBootstrap } from '../../../src/core/bootstrap/machine.js';
+import { type DirectorySteps, openDataDirectory } from '../../../src/server/node/data-directory.js';
+import { DirectoryRetry } from '../../../src/server/node/directory-retry.js';
+import { createExecutor } from '../../../src/server/node/executor.js';
+import { isCommittedMember } from '../../../src/core/raft/replacement.js';
+import type { Member, MemberAddress } from '../../../src/core/raft/types.js';
+import type { EntryCodec, Store } from '../../../src/core/replica/ports.js';
+import { createCalendar } from '../../../src/server/node/calendar.js';
+import { createReplica, type Replica } from '../../../src/core/replica/replica.js';
+import type { Event, Genesis, Time } from '../../../src/core/replica/types.js';
+import type { RestoredState } from '../../../src/server/storage/format/restore.js';
+import type { Replacement } from '../../../src/server/storage/replace.js';
+import { retirementOfFailing } from '../../../src/server/storage/retired.js';
+import { isClientCall } from '../../../src/server/transport/snapshot-throttle.js';
+import type { Transport } from '../../../src/server/transport/transport.js';
 import { EVERYONE, fileOf } from './checkers/access.js';
 import { type BootstrapPorts, SimBootstrap } from './bootstrap-driver.js';
 import { lifelineMeter } from './coverage.js';
@@ -59,7 +59,7 @@ const PLENTY_BYTES = 1_000_000;
 
 /**
  * One member's machine: its disk, its clocks and the successive processes that run on it. Each process does what
- * `src/node/node.ts` does, over simulated ports. It inspects its data directory and bootstraps or opens it. Then it
+ * `src/server/node/node.ts` does, over simulated ports. It inspects its data directory and bootstraps or opens it. Then it
  * drives the production replica with the production executor.
  */
 export class SimMember implements Server {

@@ -2,11 +2,11 @@
  * Derives the cluster's membership from the logs of the running members. Faults use it to leave a majority intact, and
  * the final checks use it to know which members must converge.
  */
-import { keyOf } from '../../../src/raft/member.js';
-import type { Configuration, Member } from '../../../src/raft/types.js';
-import { membershipOf } from '../../../src/raft/view.js';
-import { hasBadDisk } from '../../../src/replica/repair/state.js';
-import type { Context } from '../../../src/replica/state.js';
+import { keyOf } from '../../../src/core/raft/member.js';
+import type { Configuration, Member } from '../../../src/core/raft/types.js';
+import { membershipOf } from '../../../src/core/raft/view.js';
+import { hasBadDisk } from '../../../src/core/replica/repair/state.js';
+import type { Context } from '../../../src/core/replica/state.js';
 import type { SimMember } from './member.js';
 import type { SimNetwork } from './network/network.js';
 

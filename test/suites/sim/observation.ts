@@ -1,8 +1,8 @@
 /** What the checkers observe: every start, step and end of a member's process, in the order of true time. */
-import type { Meter } from '../../../src/replica/metrics.js';
-import type { Member } from '../../../src/raft/types.js';
-import type { Context } from '../../../src/replica/state.js';
-import type { Effect, Event, Genesis, Loaded, Time } from '../../../src/replica/types.js';
+import type { Meter } from '../../../src/core/replica/metrics.js';
+import type { Member } from '../../../src/core/raft/types.js';
+import type { Context } from '../../../src/core/replica/state.js';
+import type { Effect, Event, Genesis, Loaded, Time } from '../../../src/core/replica/types.js';
 
 /** Identifies one process of one member. */
 export interface Process {

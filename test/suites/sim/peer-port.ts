@@ -1,14 +1,14 @@
 import type { NodeId } from '../../../src/base/ids.js';
-import { lastPosition } from '../../../src/raft/log.js';
-import { outranks } from '../../../src/raft/replacement.js';
-import type { Event } from '../../../src/replica/types.js';
-import { PeerTransport, type Transport } from '../../../src/transport/transport.js';
+import { lastPosition } from '../../../src/core/raft/log.js';
+import { outranks } from '../../../src/core/raft/replacement.js';
+import type { Event } from '../../../src/core/replica/types.js';
+import { PeerTransport, type Transport } from '../../../src/server/transport/transport.js';
 import type { Machine } from './machine.js';
 import type { SimNetwork } from './network/network.js';
 import { simPlatform } from './network/platform.js';
 import type { ProcessState } from './process.js';
 
-/** Starts the production transport of a process on the simulated network, wired as in `src/node/node.ts`. */
+/** Starts the production transport of a process on the simulated network, wired as in `src/server/node/node.ts`. */
 export function openPeerPort(
   network: SimNetwork,
   { node, machine }: { readonly node: NodeId; readonly machine: Machine },

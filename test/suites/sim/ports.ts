@@ -3,13 +3,13 @@ import type { Call, Header } from '../../../src/base/api.js';
 import type { DirectoryId, NodeId } from '../../../src/base/ids.js';
 import type { Random } from '../../../src/base/random.js';
 import type { WatchCall } from '../../../src/base/watch.js';
-import type { Store } from '../../../src/replica/ports.js';
-import type { CallResult, Genesis, Principal } from '../../../src/replica/types.js';
-import type { WatchSink } from '../../../src/server/admission/watch-table.js';
-import type { RestoredState } from '../../../src/storage/format/restore.js';
-import type { Replacement } from '../../../src/storage/replace.js';
-import type { RestoreInfo } from '../../../src/storage/restore.js';
-import type { Retirement } from '../../../src/storage/retired.js';
+import type { Store } from '../../../src/core/replica/ports.js';
+import type { CallResult, Genesis, Principal } from '../../../src/core/replica/types.js';
+import type { WatchSink } from '../../../src/server/api/admission/watch-table.js';
+import type { RestoredState } from '../../../src/server/storage/format/restore.js';
+import type { Replacement } from '../../../src/server/storage/replace.js';
+import type { RestoreInfo } from '../../../src/server/storage/restore.js';
+import type { Retirement } from '../../../src/server/storage/retired.js';
 import type { Coverage } from './coverage.js';
 import type { Accept } from './rpc/frames.js';
 import type { Scheduler } from './scheduler.js';
@@ -49,7 +49,7 @@ export interface Disk {
   storeGenesis(genesis: Genesis): Promise<void>;
   /** Opens the directory for a process. Rejects if a startup check fails. */
   open(): Promise<Store>;
-  /** The next three do what the functions of `src/storage/replace.ts` do. Only a disk that holds bytes has them. */
+  /** The next three do what the functions of `src/server/storage/replace.ts` do. Only a disk that holds bytes has them. */
   replacementAfter(error: unknown, unixMs: number): Promise<Replacement>;
   replacementOfEmpty(directory: DirectoryId): Promise<Replacement>;
   beginReplacement(replacement: Replacement, unixMs: number): Promise<void>;

@@ -1,8 +1,8 @@
 /** The state of a member's process, and the ways in which it can exit. */
 import type { BootId } from '../../../src/base/ids.js';
-import type { Executor } from '../../../src/node/executor.js';
-import type { Store } from '../../../src/replica/ports.js';
-import type { Replica } from '../../../src/replica/replica.js';
+import type { Executor } from '../../../src/server/node/executor.js';
+import type { Store } from '../../../src/core/replica/ports.js';
+import type { Replica } from '../../../src/core/replica/replica.js';
 import type { SimBootstrap } from './bootstrap-driver.js';
 import type { Listener } from './listener.js';
 import type { Process } from './observation.js';

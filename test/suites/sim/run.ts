@@ -6,7 +6,7 @@
 import { ERRORS } from '../../../src/base/errors.js';
 import type { Domain } from '../../../src/base/ids.js';
 import { EVIDENCE_WAIT_MS } from '../../../src/base/verdict.js';
-import { notReadyReasons } from '../../../src/monitoring/readiness.js';
+import { notReadyReasons } from '../../../src/server/monitoring/readiness.js';
 import { isRepaired } from './checkers/repairs.js';
 import { isIdle } from './checkers/safety/forgotten.js';
 import { Actor } from './clients/actor.js';

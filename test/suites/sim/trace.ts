@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/base/ids.js';
-import type { Entry, Message } from '../../../src/raft/types.js';
-import type { Event } from '../../../src/replica/types.js';
+import type { Entry, Message } from '../../../src/core/raft/types.js';
+import type { Event } from '../../../src/core/replica/types.js';
 import { entryCodec } from '../../../src/wire/record/command.js';
 import { messageText } from '../scenario/harness/text.js';
 import type { Step } from './observation.js';

@@ -1,9 +1,9 @@
 import { AssertionFailed } from '../../../src/base/assert.js';
 import type { NodeId } from '../../../src/base/ids.js';
-import type { Command } from '../../../src/lease/commands.js';
-import type { Entry, Member } from '../../../src/raft/types.js';
-import { lastIndex } from '../../../src/raft/view.js';
-import { revisionOf } from '../../../src/replica/revisions/mapping.js';
+import type { Command } from '../../../src/core/lease/commands.js';
+import type { Entry, Member } from '../../../src/core/raft/types.js';
+import { lastIndex } from '../../../src/core/raft/view.js';
+import { revisionOf } from '../../../src/core/replica/revisions/mapping.js';
 import { CallChecker } from './checkers/calls.js';
 import { PollChecker } from './checkers/polls.js';
 import { DeferralChecker } from './checkers/deferral.js';

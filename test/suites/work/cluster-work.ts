@@ -1,7 +1,7 @@
 /** Counts the steps, fsyncs and messages of three nodes with the default settings, in virtual time. */
-import type { Event } from '../../../src/replica/types.js';
-import { acquireOf, responseOf } from '../../replica/helpers.js';
-import { scene } from '../../replica/waiters/kit.js';
+import type { Event } from '../../../src/core/replica/types.js';
+import { acquireOf, responseOf } from '../../core/replica/helpers.js';
+import { scene } from '../../core/replica/waiters/kit.js';
 import type { ClusterCall } from '../../support/cluster-node.js';
 import type { MemoryCluster } from '../../support/memory-cluster.js';
 import type { Counts } from './record.js';

@@ -8,7 +8,7 @@ import { freeAddress } from '../../../src/testing/processes/ports.js';
 import { encode } from '../../../src/wire/codec/message.js';
 import { PipelineRequest } from '../../../src/wire/generated/v1.js';
 import { PIPELINE_METHOD, readResults } from '../../../src/wire/public/pipeline.js';
-import { newRequestId } from '../../replica/helpers.js';
+import { newRequestId } from '../../core/replica/helpers.js';
 import { Child } from '../../support/processes/child.js';
 
 import { commandOf } from '../../support/processes/package.js';

@@ -2,7 +2,7 @@ import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SignJWT } from 'jose';
-import { newBearerToken } from '../../../src/credentials/access/new-token.js';
+import { newBearerToken } from '../../../src/server/credentials/access/new-token.js';
 import { until } from '../until.js';
 import { ProcessCluster } from './cluster.js';
 

@@ -53,7 +53,7 @@ export interface Patch {
 
 /** Delays every disk write by 30 ms, as a busy disk would. This widens the window in which data is only in memory. */
 export const SLOW_DISK: Patch = {
-  file: 'storage/queue.js',
+  file: 'server/storage/queue.js',
   text: 'await Promise.resolve();',
   replacement: 'await new Promise((resolve) => setTimeout(resolve, 30));',
 };

@@ -2,9 +2,9 @@
 import { open, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nextInt, type Random } from '../../../src/base/random.js';
-import { DATABASE } from '../../../src/storage/directory.js';
-import { fileName, liveLogs, Manifest } from '../../../src/storage/leveldb/manifest.js';
-import { intactPrefix } from '../../../src/storage/leveldb/record-file.js';
+import { DATABASE } from '../../../src/server/storage/directory.js';
+import { fileName, liveLogs, Manifest } from '../../../src/server/storage/leveldb/manifest.js';
+import { intactPrefix } from '../../../src/server/storage/leveldb/record-file.js';
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { type Polling, until } from '../until.js';
 import type { ProcessCluster } from './cluster.js';

@@ -2,7 +2,7 @@
 // @module-tag extended
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Command } from '../../../src/lease/commands.js';
+import type { Command } from '../../../src/core/lease/commands.js';
 import { FieldWriter } from '../../../src/wire/codec/writer.js';
 import { encodeMessage } from '../../../src/wire/peer/message.js';
 import { encodeCommand } from '../../../src/wire/record/command.js';

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { GetStatusAnswer, PeerStatus } from '../../../src/base/api.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import { METHOD_OF } from '../../../src/wire/public/methods.js';
-import { answerTo, HEADER } from '../../server/kit.js';
+import { answerTo, HEADER } from '../../server/api/kit.js';
 
 it('a status response carries each kind of peer status', () => {
   const own = answerTo({ type: 'getStatus' }) as GetStatusAnswer;

@@ -70,4 +70,4 @@ for i = 3 * count + 3, #ARGV do args[i - 3 * count - 2] = ARGV[i] end
 local value = work(keys, args)
 if type(value) == 'table' and value.err then return own(value) end
 return {'applied', earlier, value}
--- Generated from src/guard by `npm run generate`. Do not edit.
+-- Generated from sql and src/guard by `npm run generate`. Do not edit.

@@ -1,4 +1,4 @@
--- Generated from src/guard by `npm run generate`. Do not edit.
+-- Generated from sql and src/guard by `npm run generate`. Do not edit.
 delimiter //
 select count(*) from (
   select routine_name as name from information_schema.routines where routine_schema = database()

@@ -1,4 +1,4 @@
--- Generated from src/guard by `npm run generate`. Do not edit.
+-- Generated from sql and src/guard by `npm run generate`. Do not edit.
 -- Fencing for PostgreSQL 14 and later, for clients in any language. Version 11.
 --
 -- This file is idempotent: it creates missing objects and upgrades older ones, and otherwise runs no DDL. If a newer

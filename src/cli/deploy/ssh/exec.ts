@@ -1,7 +1,7 @@
 /** `fencepost deploy exec`, for an operator whose machine reaches the hosts only through ssh. */
 import { resolve } from 'node:path';
 import { errorMessage } from '../../../base/error-message.js';
-import { UsageError } from '../../../config/usage-error.js';
+import { UsageError } from '../../../server/config/usage-error.js';
 import { Changes } from '../../cert/changes.js';
 import type { Io } from '../../io.js';
 import { printable } from '../../output/printable.js';

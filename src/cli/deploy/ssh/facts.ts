@@ -1,5 +1,5 @@
 /** Asks a host what it runs. Changes nothing there. */
-import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
+import { RUNS_FILE, runsIn } from '../../../server/config/init-runs.js';
 import { certificatesIn } from '../../cert/folder.js';
 import { CONFIG, DATA, PROGRAM } from '../steps/on-host.js';
 import { parseYaml } from '../updates.js';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { basename, resolve } from 'node:path';
-import { shellWord } from '../../../base/shell-word.js';
-import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
+import { shellWord } from '../../output/shell-word.js';
+import { RUNS_FILE, runsIn } from '../../../server/config/init-runs.js';
 import type { Changes } from '../../cert/changes.js';
 import { EXIT, type Io } from '../../io.js';
 import { printable } from '../../output/printable.js';

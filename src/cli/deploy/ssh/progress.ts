@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { ownVersion } from '../../../node/version.js';
+import { ownVersion } from '../../../server/node/version.js';
 import type { Changes } from '../../cert/changes.js';
 import { type Deployment, type Progress, readDeployment, writeDeployment } from '../deployment.js';
 import type { Action } from '../steps/step.js';

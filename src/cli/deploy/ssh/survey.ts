@@ -1,7 +1,7 @@
 /** Compares what the hosts run with what the actions of a task expect, before the task records or changes anything. */
 import { OLDEST_PEER } from '../../../base/handshake.js';
-import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
-import { ownVersion } from '../../../node/version.js';
+import { RUNS_FILE, runsIn } from '../../../server/config/init-runs.js';
+import { ownVersion } from '../../../server/node/version.js';
 import type { Changes } from '../../cert/changes.js';
 import { BACKUP, sshHostOf } from '../deployment.js';
 import { isErased } from '../old-hosts.js';

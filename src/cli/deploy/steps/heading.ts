@@ -1,5 +1,5 @@
 /** Names the task above its steps, so that the operator notices a wrong one before following them. */
-import { ownVersion } from '../../../node/version.js';
+import { ownVersion } from '../../../server/node/version.js';
 import { formerly } from '../nodes.js';
 import type { Plan } from '../plan.js';
 import type { Run } from '../run.js';

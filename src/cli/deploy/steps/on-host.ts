@@ -1,6 +1,6 @@
 /** The paths and the shell commands on a host. Relative paths start at root's home directory. */
-import { RUNS_FILE } from '../../../config/init-runs.js';
-import { ownVersion } from '../../../node/version.js';
+import { RUNS_FILE } from '../../../server/config/init-runs.js';
+import { ownVersion } from '../../../server/node/version.js';
 import type { CopyData, Erase, HostAction, Stop } from './step.js';
 
 export const DATA = '/var/lib/fencepost';

@@ -1,6 +1,6 @@
 /** Lists the steps that apply a run to the hosts and the clients. */
 import assert from 'node:assert/strict';
-import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
+import { RUNS_FILE, runsIn } from '../../../server/config/init-runs.js';
 import type { Changes } from '../../cert/changes.js';
 import { stageAfter } from '../ca-change.js';
 import type { Caller } from '../caller.js';

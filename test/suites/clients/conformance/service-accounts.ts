@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { decodeJwt, decodeProtectedHeader, SignJWT } from 'jose';
 import { expect, onTestFinished, vi } from 'vitest';
 import { connect } from '../../../../src/client/index.js';
-import { type AccessCluster, ADMIN, startCluster } from '../../../credentials/access/kit.js';
+import { type AccessCluster, ADMIN, startCluster } from '../../../server/credentials/access/kit.js';
 import { ControlPlane } from '../../../support/third-party/control-plane.js';
 import { fencepost } from '../../../support/processes/package.js';
 import { Adapter } from './adapter.js';

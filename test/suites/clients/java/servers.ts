@@ -19,7 +19,7 @@ function urlOf(driver: string, { connection }: PostgresServer | MariadbServer): 
 /** Starts the servers, adds them to `started`, and returns their JDBC URLs. */
 export async function startDatabases(started: AsyncDisposable[]): Promise<string[]> {
   const schema = async (guard: string): Promise<string> =>
-    `${await readFile(join(ROOT, 'src/guard', guard, 'fencing.sql'), 'utf8')}\n${TABLES}`;
+    `${await readFile(join(ROOT, 'sql', guard, 'fencing.sql'), 'utf8')}\n${TABLES}`;
   const urls = [];
   for (const kind of POSTGRES_KINDS) {
     const server = await PostgresServer.start(kind);

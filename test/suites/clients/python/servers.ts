@@ -72,7 +72,7 @@ async function startNode(config: Record<string, string>, started: AsyncDisposabl
 }
 
 async function guardSql(folder: string): Promise<string> {
-  const files = ['fencing.sql', 'protect.sql'].map((file) => readFile(join(ROOT, 'src/guard', folder, file), 'utf8'));
+  const files = ['fencing.sql', 'protect.sql'].map((file) => readFile(join(ROOT, 'sql', folder, file), 'utf8'));
   return (await Promise.all(files)).join('\n');
 }
 

@@ -25,7 +25,7 @@ const TABLES = `
 export const mariadb: StoreKind = {
   name: 'mariadb',
   migrates: true,
-  schemaFolder: 'src/guard/mysql',
+  schemaFolder: 'sql/mysql',
   missing: KIND.program === undefined ? KIND.name : undefined,
   async start(build) {
     const { mysqlFence, mysqlRows } = build.load('fencepost/guard/mysql') as typeof guard;

@@ -27,7 +27,7 @@ export function postgres(kind: PostgresKind): StoreKind {
   return {
     name: 'postgres',
     migrates: true,
-    schemaFolder: 'src/guard/postgres',
+    schemaFolder: 'sql/postgres',
     missing: kind.bin === undefined ? kind.name : undefined,
     start: async (build) => new PostgresStore(build, await PostgresServer.start(kind), kind.bin ?? ''),
   };
@@ -57,7 +57,7 @@ class PostgresStore implements Store {
     for (const name of ['fencing', 'protect', 'outbox']) {
       await this.#pool.query(await readFile(this.#build.resolve(`fencepost/guard/postgres/${name}.sql`), 'utf8'));
     }
-    const prune = join(this.#build.root, 'src/guard/postgres/prune.sql');
+    const prune = join(this.#build.resolve('fencepost/guard/postgres/fencing.sql'), '../prune.sql');
     if (existsSync(prune)) await this.#pool.query(await readFile(prune, 'utf8'));
     await this.#pool.query(TABLES);
   }

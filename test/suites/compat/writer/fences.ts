@@ -4,6 +4,7 @@ import { mkdir } from 'node:fs/promises';
 import { execute } from '../../../support/processes/child.js';
 import { ROOT } from '../../../support/processes/package.js';
 import type { Build } from '../build.js';
+import { placesOf } from '../history.js';
 import { readFixtures, type StoredFence, type StoreManifest } from '../manifest.js';
 import { leaseOf, type StoreKind } from '../stores/store.js';
 
@@ -23,7 +24,16 @@ export async function formatWithSameSchema(
 ): Promise<number | undefined> {
   const last = readFixtures().findLast(({ stores }) => name in stores);
   if (last === undefined || schemaFolder === undefined) return undefined;
-  const diff = ['diff', '--name-only', last.commit, commit, '--', `${schemaFolder}/*.sql`];
+  const withoutMoves = ['--find-renames=100%', '--diff-filter=r'];
+  const diff = [
+    'diff',
+    '--name-only',
+    ...withoutMoves,
+    last.commit,
+    commit,
+    '--',
+    ...placesOf(`${schemaFolder}/*.sql`),
+  ];
   return (await execute('git', diff, { cwd: ROOT })).stdout === '' ? last.format : undefined;
 }
 

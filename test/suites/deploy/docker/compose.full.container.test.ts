@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { connect } from 'fencepost';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { freePorts } from '../../../../src/testing/processes/ports.js';
-import { post } from '../../../server/http/kit.js';
+import { post } from '../../../server/api/http/kit.js';
 import { temporaryFolder } from '../../../support/cleanup.js';
 import { blocksIn } from '../../../support/snippets.js';
 import { until } from '../../../support/until.js';

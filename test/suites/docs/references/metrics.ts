@@ -1,11 +1,11 @@
 /** Generates the tables of docs/metrics.md. prometheus.full.system.test.ts checks that a real node has no further metric. */
-import { NodeAccess } from '../../../../src/credentials/access/node-access.js';
-import { createLog } from '../../../../src/log/log.js';
-import { addCertificateGauges, type PortCertificates } from '../../../../src/monitoring/metrics/certificates.js';
-import { Monitor } from '../../../../src/monitoring/monitor.js';
-import { addConnectionMetrics } from '../../../../src/node/connection-metrics.js';
-import { Connections } from '../../../../src/node/connections.js';
-import { configOf } from '../../../config/kit.js';
+import { NodeAccess } from '../../../../src/server/credentials/access/node-access.js';
+import { createLog } from '../../../../src/server/log/log.js';
+import { addCertificateGauges, type PortCertificates } from '../../../../src/server/monitoring/metrics/certificates.js';
+import { Monitor } from '../../../../src/server/monitoring/monitor.js';
+import { addConnectionMetrics } from '../../../../src/server/node/connection-metrics.js';
+import { Connections } from '../../../../src/server/node/connections.js';
+import { configOf } from '../../../server/config/kit.js';
 import { draftPage } from '../../../support/generated-docs.js';
 import { asCode, asProse, markdownTable } from '../../../support/markdown.js';
 import { MemoryCluster } from '../../../support/memory-cluster.js';

@@ -1,6 +1,6 @@
 /** Generates the table of docs/operations/configuration.md, and the JSON Schema of a configuration file. */
-import { FIELD_NAMES, FIELDS } from '../../../../src/config/fields.js';
-import type { NodeConfig } from '../../../../src/config/types.js';
+import { FIELD_NAMES, FIELDS } from '../../../../src/server/config/fields.js';
+import type { NodeConfig } from '../../../../src/server/config/types.js';
 import { draftPage, formatted } from '../../../support/generated-docs.js';
 import { asCode, asSentence, markdownTable } from '../../../support/markdown.js';
 import { settingsSchema } from '../../deploy/settings-schema.js';

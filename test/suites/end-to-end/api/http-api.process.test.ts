@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { beforeAll, expect, it } from 'vitest';
 import { ZERO_REVISION } from '../../../../src/base/revision.js';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
-import { ACQUIRE, connectWatch, JSON_TYPE, post, STATUS } from '../../../server/http/kit.js';
+import { ACQUIRE, connectWatch, JSON_TYPE, post, STATUS } from '../../../server/api/http/kit.js';
 import { execute } from '../../../support/processes/child.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { probe } from '../../../support/processes/http.js';

@@ -1,8 +1,8 @@
 /** Tests a real node with a stock tool that has no proto files and discovers the service by gRPC reflection. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
-import { clientOf, endAll, watchHealth } from '../../../server/kit.js';
-import { curl, curlCall } from '../../../server/stock-client.js';
+import { clientOf, endAll, watchHealth } from '../../../server/api/kit.js';
+import { curl, curlCall } from '../../../server/api/stock-client.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 

@@ -19,13 +19,13 @@ describe('the leader-kill check', () => {
   it('detects an incarnation without a base after the wipe', async () => {
     await using broken = await patchedPackage(
       {
-        file: 'bootstrap/agreement.js',
+        file: 'core/bootstrap/agreement.js',
         text: 'const base = baseOf(clock, floor, restored);',
         replacement: 'const base = 1;',
       },
       // An Advance would make up for the missing base.
       {
-        file: 'replica/revisions/advance.js',
+        file: 'core/replica/revisions/advance.js',
         text: 'unixMs * 1_000',
         replacement: '0',
       },
@@ -37,7 +37,7 @@ describe('the leader-kill check', () => {
 
   it('detects followers that acknowledge before they write, when all nodes are killed', async () => {
     await using broken = await patchedPackage(VERY_SLOW_DISK, {
-      file: 'raft/persist.js',
+      file: 'core/raft/persist.js',
       text: 'persistence.held.push({ needs, term: raft.hard.term, message });',
       replacement: 'send(raft, message);',
     });

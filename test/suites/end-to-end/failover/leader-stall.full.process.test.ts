@@ -20,7 +20,7 @@ import { patchedPackage } from '../../../support/processes/package.js';
  * monotonic clock that all processes of the machine share.
  */
 const HANGING_DISK = {
-  file: 'storage/write-log.js',
+  file: 'server/storage/write-log.js',
   text: 'export async function performLogWrite(disk, write) {',
   replacement: `export async function performLogWrite(disk, write) {
     const { existsSync, writeFileSync } = await import('node:fs');

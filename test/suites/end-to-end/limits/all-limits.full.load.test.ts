@@ -9,7 +9,7 @@ import { type Client, connect, type ConnectOptions } from '../../../../src/clien
 import { openPipelineChannel } from '../../../../src/client/rpc/pipeline-channel.js';
 import { freePort } from '../../../../src/testing/processes/ports.js';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
-import { acquireOf } from '../../../replica/helpers.js';
+import { acquireOf } from '../../../core/replica/helpers.js';
 import { MANY_PAIRS, ONE_PAIR } from '../../../support/largest.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';

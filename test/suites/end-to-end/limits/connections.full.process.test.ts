@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect as connectClient } from '../../../../src/client/index.js';
-import { acquireOf } from '../../../replica/helpers.js';
+import { acquireOf } from '../../../core/replica/helpers.js';
 import { ONE_PAIR } from '../../../support/largest.js';
 import { samplesOf } from '../../../support/samples.js';
 import { until } from '../../../support/until.js';

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import type { LeaseRef, Metadata } from '../../../../src/base/api.js';
 import { MAX_TTL_MS, MIN_MEMORY_QUOTA_BYTES } from '../../../../src/base/limits.js';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
-import { acquireOf } from '../../../replica/helpers.js';
+import { acquireOf } from '../../../core/replica/helpers.js';
 import { MANY_PAIRS } from '../../../support/largest.js';
 import { samplesOf } from '../../../support/samples.js';
 import { until } from '../../../support/until.js';

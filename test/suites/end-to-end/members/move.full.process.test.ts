@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import type { NodeId } from '../../../../src/base/ids.js';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
 import { CURRENT } from '../../compat/build.js';
-import { acquireOf } from '../../../replica/helpers.js';
+import { acquireOf } from '../../../core/replica/helpers.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { acquireOf } from '../../../replica/helpers.js';
+import { acquireOf } from '../../../core/replica/helpers.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { member } from './command.js';

@@ -5,14 +5,14 @@ import { connect as connectCli } from '../../../../src/cli/connection/connect.js
 import { connect } from '../../../../src/client/index.js';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
 import { run } from '../../../cli/kit.js';
-import { acquireOf } from '../../../replica/helpers.js';
+import { acquireOf } from '../../../core/replica/helpers.js';
 import { samplesOf } from '../../../support/samples.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { probe } from '../../../support/processes/http.js';
 import { patchedPackage } from '../../../support/processes/package.js';
 
-const COMPARISON = 'monitoring/state-comparison.js';
+const COMPARISON = 'server/monitoring/state-comparison.js';
 
 let cluster: ProcessCluster;
 let patched: Awaited<ReturnType<typeof patchedPackage>>;
@@ -26,7 +26,7 @@ beforeAll(async () => {
     { file: COMPARISON, text: 'INTERVAL_MS = 300_000', replacement: 'INTERVAL_MS = 100' },
     // A bug on one member: n3 stores another holder for one domain. A replacement applies those entries correctly.
     {
-      file: 'replica/apply.js',
+      file: 'core/replica/apply.js',
       text: 'const applied = apply(',
       replacement: `if (command?.domain === 'diverge' && context.options.self.node === 'n3' && command.atUnixMs > performance.timeOrigin) command.holder = 'wrong';
         const applied = apply(`,

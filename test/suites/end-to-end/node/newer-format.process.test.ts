@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../../src/base/ids.js';
-import { openStore } from '../../../../src/storage/open.js';
-import { logWrite, Reports } from '../../../storage/fixtures.js';
+import { openStore } from '../../../../src/server/storage/open.js';
+import { logWrite, Reports } from '../../../server/storage/fixtures.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 

@@ -10,7 +10,7 @@ import type { ServiceError } from '@grpc/grpc-js';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { connect as connectClient } from '../../../../src/client/index.js';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
-import { acquireOf } from '../../../replica/helpers.js';
+import { acquireOf } from '../../../core/replica/helpers.js';
 import { endWithTest } from '../../../support/cleanup.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';

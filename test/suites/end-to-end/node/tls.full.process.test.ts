@@ -17,7 +17,7 @@ import { securityOf } from '../../../../src/client/rpc/tls.js';
 import { openGrpcChannel } from '../../../../src/client/rpc/unary-channel.js';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
 import { run } from '../../../cli/kit.js';
-import { acquireOf } from '../../../replica/helpers.js';
+import { acquireOf } from '../../../core/replica/helpers.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { fencepost } from '../../../support/processes/package.js';

@@ -85,7 +85,11 @@ describe.skipIf(missing).concurrent(missing ?? 'behind nginx and HAProxy', { tim
   it.for([
     {
       bug: 'a leader that denies a scheduled run at once',
-      patch: { file: 'replica/lifelines/successors.js', text: 'state.troubled.size === 0 ||', replacement: 'true ||' },
+      patch: {
+        file: 'core/replica/lifelines/successors.js',
+        text: 'state.troubled.size === 0 ||',
+        replacement: 'true ||',
+      },
       message: /^scheduled.*waits for the TTL, against the row "The holder is killed"/,
     },
     {

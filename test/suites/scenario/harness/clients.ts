@@ -1,6 +1,6 @@
 /** The clients of a Raft scenario. */
-import type { Effect, Entry, Input, Rejection } from '../../../../src/raft/types.js';
-import * as view from '../../../../src/raft/view.js';
+import type { Effect, Entry, Input, Rejection } from '../../../../src/core/raft/types.js';
+import * as view from '../../../../src/core/raft/view.js';
 import type { Invariants } from './invariants.js';
 import type { SimNode } from './node.js';
 

@@ -2,8 +2,8 @@
  * The commands of a Raft scenario; test/suites/scenario/README.md describes the language. After each command, the world
  * runs every event that the scenario does not hold back.
  */
-import type { Message } from '../../../../src/raft/types.js';
-import * as view from '../../../../src/raft/view.js';
+import type { Message } from '../../../../src/core/raft/types.js';
+import * as view from '../../../../src/core/raft/view.js';
 import { deepFreeze } from './freeze.js';
 import { NETWORK_COMMANDS } from './network-commands.js';
 import type { SimNode } from './node.js';

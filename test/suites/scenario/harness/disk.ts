@@ -1,5 +1,5 @@
 /** The simulated disk of a Raft scenario. */
-import type { Entry, HardState, LogWrite, Position, SnapshotMeta } from '../../../../src/raft/types.js';
+import type { Entry, HardState, LogWrite, Position, SnapshotMeta } from '../../../../src/core/raft/types.js';
 
 /** The state of the toy state machine: the applied commands, in order. */
 export type AppliedState = readonly string[];

@@ -1,5 +1,5 @@
 /** The claims of a Raft scenario. Each also returns the actual value, for the failure message. */
-import * as view from '../../../../src/raft/view.js';
+import * as view from '../../../../src/core/raft/view.js';
 import type { Claim, ClaimResult } from './claims.js';
 import { matches, parsePattern } from './network.js';
 import type { RaftWorld } from './raft-world.js';

@@ -1,6 +1,6 @@
 /** Tests the checkers: each gets a history that violates its invariant and must report it. */
 import { describe, expect, it } from 'vitest';
-import type { Message } from '../../../../src/raft/types.js';
+import type { Message } from '../../../../src/core/raft/types.js';
 import { type DiskView, Invariants, type NodeView } from './invariants.js';
 import { LeaseOracle } from './lease-oracle.js';
 import { member, parseConfiguration, parseLog } from './text.js';

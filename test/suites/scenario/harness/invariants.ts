@@ -8,7 +8,7 @@ import type {
   Message,
   Position,
   SnapshotMeta,
-} from '../../../../src/raft/types.js';
+} from '../../../../src/core/raft/types.js';
 import { contentText, memberText } from './text.js';
 
 /** A running member as seen from outside. `run` increases with every start of its process. */

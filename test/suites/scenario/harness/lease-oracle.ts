@@ -1,8 +1,8 @@
 /** The lease invariants of the scenarios. */
 import type { Domain } from '../../../../src/base/ids.js';
 import type { Revision } from '../../../../src/base/revision.js';
-import { finishedLease, leaseOf } from '../../../../src/lease/lookup.js';
-import type { State } from '../../../../src/lease/state.js';
+import { finishedLease, leaseOf } from '../../../../src/core/lease/lookup.js';
+import type { State } from '../../../../src/core/lease/state.js';
 import { hashState } from '../../../support/hash-state.js';
 
 /** Returns the time, in milliseconds, after which a client that sent its call at `sentAt` must not act as holder. */

@@ -1,5 +1,5 @@
 /** The simulated network of the scenarios, and the patterns that select messages. */
-import type { Message } from '../../../../src/raft/types.js';
+import type { Message } from '../../../../src/core/raft/types.js';
 import type { Snapshot } from './disk.js';
 import { KINDS, memberText } from './text.js';
 

@@ -1,8 +1,8 @@
 /** Presents a running Raft core to the invariants. */
-import { termAt } from '../../../../src/raft/log.js';
-import { entriesBetween, type Raft } from '../../../../src/raft/raft.js';
-import type { Configuration, Entry, Member, Position } from '../../../../src/raft/types.js';
-import * as view from '../../../../src/raft/view.js';
+import { termAt } from '../../../../src/core/raft/log.js';
+import { entriesBetween, type Raft } from '../../../../src/core/raft/raft.js';
+import type { Configuration, Entry, Member, Position } from '../../../../src/core/raft/types.js';
+import * as view from '../../../../src/core/raft/view.js';
 import type { NodeView } from './invariants.js';
 
 /** Returns a view of `raft`. The caller supplies the member, its run and its applied index. */

@@ -1,7 +1,7 @@
 /** One member of a Raft scenario. */
-import { createRaft, entriesBetween, flush, step } from '../../../../src/raft/raft.js';
-import type { Effect, Entry, Input, Member, Message, RaftOptions } from '../../../../src/raft/types.js';
-import * as view from '../../../../src/raft/view.js';
+import { createRaft, entriesBetween, flush, step } from '../../../../src/core/raft/raft.js';
+import type { Effect, Entry, Input, Member, Message, RaftOptions } from '../../../../src/core/raft/types.js';
+import * as view from '../../../../src/core/raft/view.js';
 import { type AppliedState, type Snapshot, Disk, type Image } from './disk.js';
 import type { DiskView, Invariants, NodeView } from './invariants.js';
 import { viewOf } from './node-view.js';

@@ -1,6 +1,6 @@
 /** The cluster that a Raft scenario runs on. */
-import type { Configuration, Member, Message } from '../../../../src/raft/types.js';
-import * as view from '../../../../src/raft/view.js';
+import type { Configuration, Member, Message } from '../../../../src/core/raft/types.js';
+import * as view from '../../../../src/core/raft/view.js';
 import { encodeConfiguration } from '../../../../src/wire/record/cluster.js';
 import { Clients } from './clients.js';
 import type { Snapshot, Image } from './disk.js';

@@ -1,6 +1,6 @@
 /** The claims of a lease scenario. */
 import type { Domain } from '../../../../src/base/ids.js';
-import { leaseOf, queueOf } from '../../../../src/lease/lookup.js';
+import { leaseOf, queueOf } from '../../../../src/core/lease/lookup.js';
 import { entryCodec } from '../../../../src/wire/record/command.js';
 import { hashState } from '../../../support/hash-state.js';
 import type { Claim, ClaimResult } from './claims.js';

@@ -1,6 +1,6 @@
 /** The clients of a lease scenario. */
 import type { Call, LeaseRef } from '../../../../src/base/api.js';
-import type { CallResult } from '../../../../src/replica/types.js';
+import type { CallResult } from '../../../../src/core/replica/types.js';
 import { LeaseOracle } from './lease-oracle.js';
 import { BASE, type ReplicaNode } from './replica-node.js';
 import { outcomeText } from './replica-text.js';

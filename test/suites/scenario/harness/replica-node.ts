@@ -2,8 +2,8 @@
 import type { Incarnation } from '../../../../src/base/ids.js';
 import { STATE_LIMITS } from '../../../../src/base/limits.js';
 import type { Revision } from '../../../../src/base/revision.js';
-import type { Member } from '../../../../src/raft/types.js';
-import type { Genesis, ReplicaOptions } from '../../../../src/replica/types.js';
+import type { Member } from '../../../../src/core/raft/types.js';
+import type { Genesis, ReplicaOptions } from '../../../../src/core/replica/types.js';
 import { openMemoryStore } from '../../../../src/testing/memory-store.js';
 import { ClusterNode, type NodeRuntime } from '../../../support/cluster-node.js';
 import type { DiskView, NodeView } from './invariants.js';

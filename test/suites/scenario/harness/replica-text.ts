@@ -1,6 +1,6 @@
 /** Formats entries and responses for the trace of a lease scenario. */
-import type { Entry, Message } from '../../../../src/raft/types.js';
-import type { CallResult } from '../../../../src/replica/types.js';
+import type { Entry, Message } from '../../../../src/core/raft/types.js';
+import type { CallResult } from '../../../../src/core/replica/types.js';
 import { entryCodec } from '../../../../src/wire/record/command.js';
 
 /** The name of a command in the trace language, which calls a ClearCheckpoint `void`. */

@@ -1,5 +1,5 @@
 /** The snapshot chunks of a lease scenario. */
-import type { Event, SnapshotChunk } from '../../../../src/replica/types.js';
+import type { Event, SnapshotChunk } from '../../../../src/core/replica/types.js';
 import { decodeChunk } from '../../../../src/wire/peer/chunk.js';
 import { chunkBytes } from '../../../support/chunks.js';
 import type { ClusterNode } from '../../../support/cluster-node.js';

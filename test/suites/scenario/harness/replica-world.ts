@@ -1,7 +1,7 @@
 /** The cluster that a lease scenario runs on. */
 import { FINISHED_REQUESTS } from '../../../../src/base/limits.js';
-import type { Message } from '../../../../src/raft/types.js';
-import type { Event, Genesis } from '../../../../src/replica/types.js';
+import type { Message } from '../../../../src/core/raft/types.js';
+import type { Event, Genesis } from '../../../../src/core/replica/types.js';
 import type { ClusterNode } from '../../../support/cluster-node.js';
 import { MemoryPeers } from '../../../support/memory-peers.js';
 import { deepFreeze } from './freeze.js';

@@ -6,7 +6,7 @@
  * - log: `[1 1:x 2:{A,B,C}]` (term, then payload; a bare term is a no-op)
  */
 import type { DirectoryId, NodeId } from '../../../../src/base/ids.js';
-import type { Configuration, Entry, Member, Message, Position, Roster } from '../../../../src/raft/types.js';
+import type { Configuration, Entry, Member, Message, Position, Roster } from '../../../../src/core/raft/types.js';
 import { encodeConfiguration } from '../../../../src/wire/record/cluster.js';
 
 /** Returns the member `name` with its data directory number `generation`. The initial directory is 1. */

@@ -1,8 +1,8 @@
 /** Checks that a revoked bearer token stays revoked, and that a change of the rules denies nobody else. */
 import { isDenial } from '../../../../src/base/errors.js';
 import type { AccessRules } from '../../../../src/base/generated/internal.js';
-import { enforcedRules, rulesAreCurrent } from '../../../../src/replica/access/state.js';
-import type { CallId, Principal } from '../../../../src/replica/types.js';
+import { enforcedRules, rulesAreCurrent } from '../../../../src/core/replica/access/state.js';
+import type { CallId, Principal } from '../../../../src/core/replica/types.js';
 import type { Report, Step } from '../observation.js';
 
 /** A node that is cut off may serve its own data for five maximum election timeouts, on a clock that is 1 % slow. */

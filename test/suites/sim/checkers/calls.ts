@@ -1,7 +1,7 @@
 /** Checks how a node treats the calls of its own clients. A client's retry would hide these mistakes. */
 import { isDeepStrictEqual } from 'node:util';
 import { RESPOND_BEFORE_DEADLINE_MS } from '../../../../src/base/limits.js';
-import type { CallId, Effect, Event } from '../../../../src/replica/types.js';
+import type { CallId, Effect, Event } from '../../../../src/core/replica/types.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 
 /** Tolerance for floating-point rounding, in milliseconds. */

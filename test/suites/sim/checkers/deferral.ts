@@ -1,7 +1,7 @@
 /** Checks that a leader withholds entries only from followers that it can do without, and only until a tick (DEFER). */
-import { currentConfiguration } from '../../../../src/raft/configuration.js';
-import { lastIndexOf } from '../../../../src/raft/log.js';
-import { quorumValue } from '../../../../src/raft/quorum.js';
+import { currentConfiguration } from '../../../../src/core/raft/configuration.js';
+import { lastIndexOf } from '../../../../src/core/raft/log.js';
+import { quorumValue } from '../../../../src/core/raft/quorum.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 

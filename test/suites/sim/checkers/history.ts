@@ -2,7 +2,7 @@
 import type { AcquireAnswer, LeaseRef } from '../../../../src/base/api.js';
 import { nameOf, slotOf } from '../../../../src/base/domain.js';
 import type { Domain, Incarnation, RequestId } from '../../../../src/base/ids.js';
-import type { Loaded } from '../../../../src/replica/types.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
 import { judge } from '../../../support/linearizability/check-history.js';
 import {
   splitRenewal,

@@ -1,7 +1,7 @@
-/** The simulator's own record of who held what, from the reference model. It shares no code with `src/history`. */
-import type { Command } from '../../../../src/lease/commands.js';
-import type { Lease } from '../../../../src/lease/types.js';
-import type { LeaseModel } from '../../../lease/model.js';
+/** The simulator's own record of who held what, from the reference model. It shares no code with `src/server/history`. */
+import type { Command } from '../../../../src/core/lease/commands.js';
+import type { Lease } from '../../../../src/core/lease/types.js';
+import type { LeaseModel } from '../../../core/lease/model.js';
 
 /** One lease. */
 export interface Holding {

@@ -2,8 +2,8 @@
  * Checks the ticks that a real node would sleep through (IDLE). A simulated node gets every tick, so any work that it
  * does in one of these would have been late.
  */
-import { idleMs } from '../../../../src/replica/idle.js';
-import type { Effect } from '../../../../src/replica/types.js';
+import { idleMs } from '../../../../src/core/replica/idle.js';
+import type { Effect } from '../../../../src/core/replica/types.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 

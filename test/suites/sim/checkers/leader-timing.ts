@@ -2,10 +2,10 @@
 import type { RequestId } from '../../../../src/base/ids.js';
 import { POLL_SHARE } from '../../../../src/base/limits.js';
 import { POLL_TIMEOUT_MS } from '../../../../src/base/protocol-times.js';
-import type { State } from '../../../../src/lease/state.js';
-import type { CoolDown, Waiter } from '../../../../src/lease/types.js';
-import { entryAt, lastIndexOf } from '../../../../src/raft/log.js';
-import type { Leadership } from '../../../../src/replica/state.js';
+import type { State } from '../../../../src/core/lease/state.js';
+import type { CoolDown, Waiter } from '../../../../src/core/lease/types.js';
+import { entryAt, lastIndexOf } from '../../../../src/core/raft/log.js';
+import type { Leadership } from '../../../../src/core/replica/state.js';
 import { mayNotPropose, type Observer, type Process, type Report, type Step } from '../observation.js';
 import { isIdle } from './safety/forgotten.js';
 

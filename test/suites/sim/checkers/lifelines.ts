@@ -1,7 +1,7 @@
 /** Checks the evidence for each Expire that ends a lease after its crash grace (docs/internals/lifelines.md). */
 import type { LifelineCall } from '../../../../src/base/lifeline.js';
-import type { Lease } from '../../../../src/lease/types.js';
-import type { Effect, Event, Principal } from '../../../../src/replica/types.js';
+import type { Lease } from '../../../../src/core/lease/types.js';
+import type { Effect, Event, Principal } from '../../../../src/core/replica/types.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 

@@ -2,11 +2,11 @@
 import type { Domain, RequestId } from '../../../../src/base/ids.js';
 import { CLOCK_DRIFT } from '../../../../src/base/limits.js';
 import type { Revision } from '../../../../src/base/revision.js';
-import { finishedLease } from '../../../../src/lease/lookup.js';
-import type { State } from '../../../../src/lease/state.js';
-import type { FinishedRequest, Lease } from '../../../../src/lease/types.js';
-import { lastIndexOf } from '../../../../src/raft/log.js';
-import type { Leadership } from '../../../../src/replica/state.js';
+import { finishedLease } from '../../../../src/core/lease/lookup.js';
+import type { State } from '../../../../src/core/lease/state.js';
+import type { FinishedRequest, Lease } from '../../../../src/core/lease/types.js';
+import { lastIndexOf } from '../../../../src/core/raft/log.js';
+import type { Leadership } from '../../../../src/core/replica/state.js';
 import type { Attempt, AttemptObserver } from '../clients/attempts.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Report, Step } from '../observation.js';

@@ -1,6 +1,6 @@
 /** Checks the polls that outlast half their TTL. The safe deadline of a grant counts from the start of its call. */
-import { longPollUntil } from '../../../../src/replica/routing/state.js';
-import type { CallId } from '../../../../src/replica/types.js';
+import { longPollUntil } from '../../../../src/core/replica/routing/state.js';
+import type { CallId } from '../../../../src/core/replica/types.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 

@@ -1,6 +1,6 @@
 /** Mutants prove FAIR and FREE. None needs SLOTS, so this test plants the wrong states. */
 import { expect, it } from 'vitest';
-import { domain, emptyState, granted } from '../../../lease/kit.js';
+import { domain, emptyState, granted } from '../../../core/lease/kit.js';
 import { Coverage } from '../coverage.js';
 import type { Step } from '../observation.js';
 import { QueueChecker } from './queues.js';

@@ -1,11 +1,11 @@
 /** Checks queue order, the prompt use of free domains, semaphore slots and shares. */
 import { nameOf, slotOf } from '../../../../src/base/domain.js';
 import type { Domain } from '../../../../src/base/ids.js';
-import type { State } from '../../../../src/lease/state.js';
-import { isKnown } from '../../../../src/lease/requests.js';
-import type { Lease, Waiter } from '../../../../src/lease/types.js';
-import type { Context } from '../../../../src/replica/state.js';
-import type { Event } from '../../../../src/replica/types.js';
+import type { State } from '../../../../src/core/lease/state.js';
+import { isKnown } from '../../../../src/core/lease/requests.js';
+import type { Lease, Waiter } from '../../../../src/core/lease/types.js';
+import type { Context } from '../../../../src/core/replica/state.js';
+import type { Event } from '../../../../src/core/replica/types.js';
 import type { Coverage } from '../coverage.js';
 import { mayNotPropose, type Observer, type Process, type Report, type Step } from '../observation.js';
 

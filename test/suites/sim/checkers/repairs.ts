@@ -1,10 +1,10 @@
 /** Checks the repairs of a run in which no operator changes the members (REPAIR). */
 import type { NodeId } from '../../../../src/base/ids.js';
-import { keyOf } from '../../../../src/raft/member.js';
-import type { Configuration } from '../../../../src/raft/types.js';
-import { membershipOf } from '../../../../src/raft/view.js';
-import { REPAIR_TURN_TIMEOUTS } from '../../../../src/replica/repair/peers.js';
-import { hasBadDisk } from '../../../../src/replica/repair/state.js';
+import { keyOf } from '../../../../src/core/raft/member.js';
+import type { Configuration } from '../../../../src/core/raft/types.js';
+import { membershipOf } from '../../../../src/core/raft/view.js';
+import { REPAIR_TURN_TIMEOUTS } from '../../../../src/core/replica/repair/peers.js';
+import { hasBadDisk } from '../../../../src/core/replica/repair/state.js';
 import type { Coverage } from '../coverage.js';
 import type { SimMember } from '../member.js';
 import { isSettled } from '../membership.js';

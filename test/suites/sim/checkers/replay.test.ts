@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { STATE_LIMITS } from '../../../../src/base/limits.js';
-import type { Command } from '../../../../src/lease/commands.js';
-import type { Entry } from '../../../../src/raft/types.js';
-import type { Loaded } from '../../../../src/replica/types.js';
+import type { Command } from '../../../../src/core/lease/commands.js';
+import type { Entry } from '../../../../src/core/raft/types.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
 import type { Attempt } from '../clients/attempts.js';
 import { INCARNATION, TTL_MS, acquireOf, attempt, ref } from './exchanges.js';
 import { ReplayChecker } from './replay.js';

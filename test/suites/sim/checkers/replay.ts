@@ -1,13 +1,13 @@
 /** Checks every client response against a replay of the committed log. */
 import { isDeepStrictEqual } from 'node:util';
 import type { LimitsChange, PrefixQuota } from '../../../../src/base/shared-limits.js';
-import type { Command } from '../../../../src/lease/commands.js';
-import type { Result } from '../../../../src/lease/types.js';
-import type { Entry } from '../../../../src/raft/types.js';
-import { stateChange } from '../../../../src/replica/limits.js';
-import type { Loaded } from '../../../../src/replica/types.js';
-import { emptyState } from '../../../../src/storage/first-state.js';
-import { LeaseModel } from '../../../lease/model.js';
+import type { Command } from '../../../../src/core/lease/commands.js';
+import type { Result } from '../../../../src/core/lease/types.js';
+import type { Entry } from '../../../../src/core/raft/types.js';
+import { stateChange } from '../../../../src/core/replica/limits.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
+import { emptyState } from '../../../../src/server/storage/first-state.js';
+import { LeaseModel } from '../../../core/lease/model.js';
 import type { Attempt } from '../clients/attempts.js';
 import type { Report } from '../observation.js';
 import { checkContents, reportsResult } from './responses.js';

@@ -15,8 +15,8 @@ import {
 } from '../../../../src/base/api.js';
 import type { SharedLimits } from '../../../../src/base/shared-limits.js';
 import type { LeaseKey } from '../../../../src/base/generated/internal.js';
-import type { Lease, Result, StateLimits } from '../../../../src/lease/types.js';
-import { type LeaseModel, presented } from '../../../lease/model.js';
+import type { Lease, Result, StateLimits } from '../../../../src/core/lease/types.js';
+import { type LeaseModel, presented } from '../../../core/lease/model.js';
 
 /** Whether the response to a write reports `result`, that of the entry at its revision. Other responses pass. */
 export function reportsResult(answer: Answer, result: Result | undefined): boolean {

@@ -1,11 +1,11 @@
 /** Checks the Advances, and the tokens after a rollback of all data directories. */
-import type { Command } from '../../../../src/lease/commands.js';
-import { keyOf } from '../../../../src/raft/member.js';
-import { entriesBetween } from '../../../../src/raft/raft.js';
-import type { Configuration, Entry, Member } from '../../../../src/raft/types.js';
-import { configurationAt, lastIndex } from '../../../../src/raft/view.js';
-import type { Context, Leadership } from '../../../../src/replica/state.js';
-import type { Loaded } from '../../../../src/replica/types.js';
+import type { Command } from '../../../../src/core/lease/commands.js';
+import { keyOf } from '../../../../src/core/raft/member.js';
+import { entriesBetween } from '../../../../src/core/raft/raft.js';
+import type { Configuration, Entry, Member } from '../../../../src/core/raft/types.js';
+import { configurationAt, lastIndex } from '../../../../src/core/raft/view.js';
+import type { Context, Leadership } from '../../../../src/core/replica/state.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 

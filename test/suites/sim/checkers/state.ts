@@ -1,9 +1,9 @@
 /** Compares the members' lease state with the reference model. */
 import { isDeepStrictEqual } from 'node:util';
-import { allRecords } from '../../../../src/lease/records.js';
-import type { Loaded } from '../../../../src/replica/types.js';
-import { contents, type Contents, inOrder } from '../../../lease/kit.js';
-import { LeaseModel } from '../../../lease/model.js';
+import { allRecords } from '../../../../src/core/lease/records.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
+import { contents, type Contents, inOrder } from '../../../core/lease/kit.js';
+import { LeaseModel } from '../../../core/lease/model.js';
 import type { Report, Step } from '../observation.js';
 
 const SUMMARY = ['revision', 'grantsFrozen', 'limits', 'clusterVersion'] as const;

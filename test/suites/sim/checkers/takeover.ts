@@ -1,9 +1,9 @@
 /** Checks the bound on how long an abandoned lease may block its domain. */
 import type { Call, LeaseRef } from '../../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../../src/base/ids.js';
-import type { Lease } from '../../../../src/lease/types.js';
-import type { Context } from '../../../../src/replica/state.js';
-import type { Loaded } from '../../../../src/replica/types.js';
+import type { Lease } from '../../../../src/core/lease/types.js';
+import type { Context } from '../../../../src/core/replica/state.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 

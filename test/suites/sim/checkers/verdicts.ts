@@ -3,9 +3,9 @@ import type { Call, GetStatusAnswer } from '../../../../src/base/api.js';
 import { EVIDENCE_WAIT_MS } from '../../../../src/base/verdict.js';
 import { judgeStop } from '../../../../src/cli/cluster/can-stop.js';
 import { pendingVerdicts, problemsOf } from '../../../../src/cli/cluster/problems.js';
-import { notReadyReasons, notVotingReasons } from '../../../../src/monitoring/readiness.js';
-import { membershipOf } from '../../../../src/raft/view.js';
-import { statusResponse } from '../../../../src/replica/reads/responses.js';
+import { notReadyReasons, notVotingReasons } from '../../../../src/server/monitoring/readiness.js';
+import { membershipOf } from '../../../../src/core/raft/view.js';
+import { statusResponse } from '../../../../src/core/replica/reads/responses.js';
 import type { Stage } from '../faults/scripted/stage.js';
 import type { SimMember } from '../member.js';
 

@@ -3,7 +3,7 @@ import type { Domain } from '../../../../src/base/ids.js';
 import type { Revision } from '../../../../src/base/revision.js';
 import type { ChangeView, WatchUpdate } from '../../../../src/base/watch.js';
 import { domainChange } from '../../../../src/client/views.js';
-import type { Loaded } from '../../../../src/replica/types.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
 import { Coverage } from '../coverage.js';
 import type { Process, Step } from '../observation.js';
 import { INCARNATION } from './exchanges.js';

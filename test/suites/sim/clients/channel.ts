@@ -6,7 +6,7 @@ import type { Call } from '../../../../src/base/api.js';
 import type { NodeId } from '../../../../src/base/ids.js';
 import type { Channel, Reply } from '../../../../src/client/rpc/channel.js';
 import { CONNECT_MS } from '../../../../src/client/rpc/connection.js';
-import type { Principal } from '../../../../src/replica/types.js';
+import type { Principal } from '../../../../src/core/replica/types.js';
 import type { Server } from '../ports.js';
 import { between, chance } from '../random.js';
 import type { Attempt } from './attempts.js';

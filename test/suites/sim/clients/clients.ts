@@ -1,8 +1,8 @@
 import type { Call, LeaseRef } from '../../../../src/base/api.js';
 import type { Domain, Incarnation, NodeId } from '../../../../src/base/ids.js';
 import type { Random } from '../../../../src/base/random.js';
-import type { Loaded } from '../../../../src/replica/types.js';
-import { presented } from '../../../lease/model.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
+import { presented } from '../../../core/lease/model.js';
 import { historyOf, checkHistory, withCrashes, withoutRestored, withoutShared } from '../checkers/history.js';
 import { HolderChecker } from '../checkers/holds.js';
 import { LibraryChecker } from '../checkers/library.js';

@@ -3,7 +3,7 @@ import type { Call, Header } from '../../../../src/base/api.js';
 import { ERRORS, failure, type Failure } from '../../../../src/base/errors.js';
 import { MAX_TTL_MS } from '../../../../src/base/limits.js';
 import type { Reply } from '../../../../src/client/rpc/channel.js';
-import type { CallResult } from '../../../../src/replica/types.js';
+import type { CallResult } from '../../../../src/core/replica/types.js';
 import { METHOD_OF, encodeCall } from '../../../../src/wire/public/methods.js';
 import { parseRequest } from '../../../../src/wire/public/request-parse.js';
 import { failureFromTrailers, failureToStatus } from '../../../../src/wire/public/status.js';

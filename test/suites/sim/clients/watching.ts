@@ -1,6 +1,6 @@
 /**
  * An {@link OpenWatch} over {@link ClientLinks}. It models `src/client/watch/grpc.ts` and
- * `src/server/admission/watch.ts`. A stream keeps its order, and buffers some messages before it applies backpressure.
+ * `src/server/api/admission/watch.ts`. A stream keeps its order, and buffers some messages before it applies backpressure.
  */
 import { type Failure, failure } from '../../../../src/base/errors.js';
 import type { NodeId } from '../../../../src/base/ids.js';
@@ -13,7 +13,7 @@ import { failureReply } from './codec.js';
 
 /** The connect timeout in milliseconds, as in `src/client/rpc/connection.ts`. */
 const CONNECT_MS = 1_000;
-/** The longest time a node needs to notice a dead connection, in milliseconds (`src/server/grpc/server.ts`). */
+/** The longest time a node needs to notice a dead connection, in milliseconds (`src/server/api/grpc/server.ts`). */
 const KEEP_ALIVE_MS = 15_000;
 
 /** Returns the watch factory of one process. Each stream buffers `window` messages. */

@@ -1,7 +1,7 @@
 /** Runs the shared store test suite on a ByteDisk, in virtual time. */
 import { afterAll, beforeAll, describe } from 'vitest';
-import { genesisFor } from '../../../storage/fixtures.js';
-import { storeSuite } from '../../../storage/store.suite.js';
+import { genesisFor } from '../../../server/storage/fixtures.js';
+import { storeSuite } from '../../../server/storage/store.suite.js';
 import { ByteDisk } from './byte-disk.js';
 import { DiskWorld } from './fixtures.js';
 

@@ -1,27 +1,27 @@
 import type { DirectoryId } from '../../../../src/base/ids.js';
-import type { MemberAddress } from '../../../../src/raft/types.js';
-import type { Store } from '../../../../src/replica/ports.js';
-import type { Genesis, Loaded, StoreContents } from '../../../../src/replica/types.js';
+import type { MemberAddress } from '../../../../src/core/raft/types.js';
+import type { Store } from '../../../../src/core/replica/ports.js';
+import type { Genesis, Loaded, StoreContents } from '../../../../src/core/replica/types.js';
 import {
   DATABASE,
   IDENTITY_FILE,
   inspectDirectory,
   prepareDirectory,
   type ExpectedOwner,
-} from '../../../../src/storage/directory.js';
-import type { RestoredState } from '../../../../src/storage/format/restore.js';
-import { storeGenesis } from '../../../../src/storage/initialize.js';
-import { moveMember } from '../../../../src/storage/move.js';
-import { openStore, readMember } from '../../../../src/storage/open.js';
-import type { StoragePorts } from '../../../../src/storage/ports.js';
+} from '../../../../src/server/storage/directory.js';
+import type { RestoredState } from '../../../../src/server/storage/format/restore.js';
+import { storeGenesis } from '../../../../src/server/storage/initialize.js';
+import { moveMember } from '../../../../src/server/storage/move.js';
+import { openStore, readMember } from '../../../../src/server/storage/open.js';
+import type { StoragePorts } from '../../../../src/server/storage/ports.js';
 import {
   beginReplacement,
   type Replacement,
   replacementAfter,
   replacementOfEmpty,
-} from '../../../../src/storage/replace.js';
-import { writeRestore } from '../../../../src/storage/restore.js';
-import { retireDirectory, type Retirement } from '../../../../src/storage/retired.js';
+} from '../../../../src/server/storage/replace.js';
+import { writeRestore } from '../../../../src/server/storage/restore.js';
+import { retireDirectory, type Retirement } from '../../../../src/server/storage/retired.js';
 import type { CrashOptions, Disk, DirectoryState, SimRuntime } from '../ports.js';
 import { flipByte, dataDirectoryOf, plantRecord } from './damage.js';
 import { Device, type DiskLatency, type Outage } from './device.js';

@@ -1,8 +1,8 @@
 /** Operations on a disk that no process has open: copy, restore, wipe and byte flips. */
 import { describe, expect, it } from 'vitest';
-import type { Store } from '../../../../src/replica/ports.js';
-import type { Loaded } from '../../../../src/replica/types.js';
-import { DirectoryRefused } from '../../../../src/storage/refused.js';
+import type { Store } from '../../../../src/core/replica/ports.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
+import { DirectoryRefused } from '../../../../src/server/storage/refused.js';
 import {
   B,
   snapshotAt,
@@ -13,7 +13,7 @@ import {
   meta,
   readChunks,
   Reports,
-} from '../../../storage/fixtures.js';
+} from '../../../server/storage/fixtures.js';
 import { ByteDisk } from './byte-disk.js';
 import { DiskWorld, KINDS } from './fixtures.js';
 import { ObjectDisk } from './object-disk.js';

@@ -1,5 +1,5 @@
 import { nextInt } from '../../../../src/base/random.js';
-import type { Store } from '../../../../src/replica/ports.js';
+import type { Store } from '../../../../src/core/replica/ports.js';
 import { Coverage } from '../coverage.js';
 import type { CrashOptions } from '../ports.js';
 import { DiskWorld, type Kind } from './fixtures.js';

@@ -1,6 +1,6 @@
 /** After any kind of crash at any point, a start must succeed and find every write that was reported as durable. */
 import { describe, expect, it } from 'vitest';
-import { genesisFor } from '../../../storage/fixtures.js';
+import { genesisFor } from '../../../server/storage/fixtures.js';
 import { Coverage } from '../coverage.js';
 import { ByteDisk } from './byte-disk.js';
 import { CRASH_KINDS, runCrashLoop } from './crash-loop.js';

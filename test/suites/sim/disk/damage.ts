@@ -1,14 +1,14 @@
 /**
  * Damages a disk at rest: a byte changes, a write never reached the medium, or another block replaces the one that was
  * written. LevelDB detects most real damage. These functions model the rest, which the startup checks must detect (see
- * also `test/storage/tamper.io.test.ts`).
+ * also `test/server/storage/tamper.io.test.ts`).
  */
 import { nextInt, type Random } from '../../../../src/base/random.js';
-import type { Loaded } from '../../../../src/replica/types.js';
-import { DATABASE, IDENTITY_FILE, MARK_FILE } from '../../../../src/storage/directory.js';
-import { firstOfBlockKey, POINTER_KEY, tableKey } from '../../../../src/storage/format/keys.js';
-import { decodeBlock, encodeBlock } from '../../../../src/storage/format/log-block.js';
-import { decodePointer } from '../../../../src/storage/format/records.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
+import { DATABASE, IDENTITY_FILE, MARK_FILE } from '../../../../src/server/storage/directory.js';
+import { firstOfBlockKey, POINTER_KEY, tableKey } from '../../../../src/server/storage/format/keys.js';
+import { decodeBlock, encodeBlock } from '../../../../src/server/storage/format/log-block.js';
+import { decodePointer } from '../../../../src/server/storage/format/records.js';
 import { chance, pick } from '../random.js';
 import { FileNode, type DirectoryNode } from './file-tree.js';
 import { bytesOf, type Change, type KeyText, type Records, textOf } from './records.js';
@@ -20,7 +20,7 @@ export interface DataDirectory {
   readonly records: Records;
 }
 
-/** The first bytes of database keys (`src/storage/format/keys.ts`). */
+/** The first bytes of database keys (`src/server/storage/format/keys.ts`). */
 const [HARD, LOG, TABLE] = ['\x01', '\x03', '\x05'] as const;
 /** The offset of the byte in a table key that is 0 for the meta record and non-zero for all other records. */
 const PART_OFFSET = 9;

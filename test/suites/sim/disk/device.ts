@@ -1,7 +1,7 @@
 /** The behaviour that both kinds of disk share: latency, operations in flight, stalls and failures. */
 import type { DirectoryId } from '../../../../src/base/ids.js';
 import { nextInt, type Random } from '../../../../src/base/random.js';
-import { DirectoryRefused } from '../../../../src/storage/refused.js';
+import { DirectoryRefused } from '../../../../src/server/storage/refused.js';
 import type { CrashOptions, SimRuntime } from '../ports.js';
 import { between, hexId, split, type Streams } from '../random.js';
 import { Countdown } from './countdown.js';

@@ -1,8 +1,8 @@
 /** Simulated disks for unit tests, with a loop that advances their virtual time. */
 import type { NodeId } from '../../../../src/base/ids.js';
 import { createRandom } from '../../../../src/base/random.js';
-import type { Store } from '../../../../src/replica/ports.js';
-import { EXPECTED, genesisFor } from '../../../storage/fixtures.js';
+import type { Store } from '../../../../src/core/replica/ports.js';
+import { EXPECTED, genesisFor } from '../../../server/storage/fixtures.js';
 import { Coverage } from '../coverage.js';
 import type { Disk, SimRuntime } from '../ports.js';
 import { Scheduler } from '../scheduler.js';

@@ -1,7 +1,7 @@
 /** The check for obsolete records after a start must find them, and must not report current data. */
 import { describe, expect, it } from 'vitest';
-import { blockKey, metaKey, POINTER_KEY, tableKey } from '../../../../src/storage/format/keys.js';
-import { decodeTableMeta, encodeTableMeta, encodePointer } from '../../../../src/storage/format/records.js';
+import { blockKey, metaKey, POINTER_KEY, tableKey } from '../../../../src/server/storage/format/keys.js';
+import { decodeTableMeta, encodeTableMeta, encodePointer } from '../../../../src/server/storage/format/records.js';
 import { ByteDisk } from './byte-disk.js';
 import { DirectoryNode } from './file-tree.js';
 import { DiskWorld } from './fixtures.js';

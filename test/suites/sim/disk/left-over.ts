@@ -1,5 +1,11 @@
-import { blockRange, metaKey, otherPrefixes, POINTER_KEY, type KeyRange } from '../../../../src/storage/format/keys.js';
-import { decodeTableMeta, decodePointer } from '../../../../src/storage/format/records.js';
+import {
+  blockRange,
+  metaKey,
+  otherPrefixes,
+  POINTER_KEY,
+  type KeyRange,
+} from '../../../../src/server/storage/format/keys.js';
+import { decodeTableMeta, decodePointer } from '../../../../src/server/storage/format/records.js';
 import { textOf, type View } from './records.js';
 
 /**

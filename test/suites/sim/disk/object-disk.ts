@@ -1,8 +1,8 @@
 import type { DirectoryId } from '../../../../src/base/ids.js';
-import type { Store } from '../../../../src/replica/ports.js';
-import type { Genesis } from '../../../../src/replica/types.js';
-import type { ExpectedOwner } from '../../../../src/storage/directory.js';
-import { DirectoryRefused, REPLACE_MEMBER } from '../../../../src/storage/refused.js';
+import type { Store } from '../../../../src/core/replica/ports.js';
+import type { Genesis } from '../../../../src/core/replica/types.js';
+import type { ExpectedOwner } from '../../../../src/server/storage/directory.js';
+import { DirectoryRefused, REPLACE_MEMBER } from '../../../../src/server/storage/refused.js';
 import { copyImage } from '../../../../src/testing/memory-image.js';
 import { MemoryDisk, openMemoryStore, type MemoryStore } from '../../../../src/testing/memory-store.js';
 import type { CrashOptions, Disk, DirectoryState, SimRuntime } from '../ports.js';

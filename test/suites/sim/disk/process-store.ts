@@ -1,6 +1,6 @@
-import type { LogWrite } from '../../../../src/raft/types.js';
-import type { SnapshotReader, Store, StoreListener } from '../../../../src/replica/ports.js';
-import type { SnapshotWrite, Loaded, SnapshotChunk, StoreContents } from '../../../../src/replica/types.js';
+import type { LogWrite } from '../../../../src/core/raft/types.js';
+import type { SnapshotReader, Store, StoreListener } from '../../../../src/core/replica/ports.js';
+import type { SnapshotWrite, Loaded, SnapshotChunk, StoreContents } from '../../../../src/core/replica/types.js';
 import { never, type DiskProcess } from './device.js';
 
 /** The callbacks from a {@link ProcessStore} to its disk. */

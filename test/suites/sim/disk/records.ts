@@ -1,5 +1,5 @@
 import { nextInt } from '../../../../src/base/random.js';
-import type { Operation } from '../../../../src/storage/database.js';
+import type { Operation } from '../../../../src/server/storage/database.js';
 import type { Device } from './device.js';
 
 /** A key as a Latin-1 string. It sorts like the bytes and can be the key of a Map. */

@@ -7,10 +7,10 @@ import {
   type DatabaseView,
   type Databases,
   type Operation,
-} from '../../../../src/storage/database.js';
-import type { Files } from '../../../../src/storage/files.js';
-import type { KeyRange } from '../../../../src/storage/format/keys.js';
-import { rereadDatabaseFiles } from '../../../../src/storage/leveldb/reread.js';
+} from '../../../../src/server/storage/database.js';
+import type { Files } from '../../../../src/base/os/files.js';
+import type { KeyRange } from '../../../../src/server/storage/format/keys.js';
+import { rereadDatabaseFiles } from '../../../../src/server/storage/leveldb/reread.js';
 import { CorruptBytes } from '../../../../src/wire/codec/corrupt.js';
 import { never, type Device, type DiskProcess } from './device.js';
 import { DirectoryNode, FileNode, type Node } from './file-tree.js';

@@ -1,6 +1,6 @@
 /** The `Files` port over a simulated tree. Operations take time, so a crash can come between any two. */
 import { nextInt } from '../../../../src/base/random.js';
-import type { Files } from '../../../../src/storage/files.js';
+import type { Files } from '../../../../src/base/os/files.js';
 import type { Device, DiskProcess } from './device.js';
 import { DirectoryNode, FileNode, type Node } from './file-tree.js';
 

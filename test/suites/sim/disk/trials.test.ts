@@ -1,10 +1,10 @@
 /** Trial starts report their results, leave the real disk unchanged, and cover every kind of damage. */
 import { describe, expect, it } from 'vitest';
 import { createRandom } from '../../../../src/base/random.js';
-import type { Store } from '../../../../src/replica/ports.js';
-import type { Loaded } from '../../../../src/replica/types.js';
-import { openStore } from '../../../../src/storage/open.js';
-import { DirectoryRefused } from '../../../../src/storage/refused.js';
+import type { Store } from '../../../../src/core/replica/ports.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
+import { openStore } from '../../../../src/server/storage/open.js';
+import { DirectoryRefused } from '../../../../src/server/storage/refused.js';
 import {
   snapshotAt,
   domainRecord,
@@ -14,7 +14,7 @@ import {
   hard,
   logWrite,
   Reports,
-} from '../../../storage/fixtures.js';
+} from '../../../server/storage/fixtures.js';
 import { Coverage } from '../coverage.js';
 import type { Violation } from '../observation.js';
 import type { Disk } from '../ports.js';

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { nextInt, type Random } from '../../../../src/base/random.js';
-import type { Loaded } from '../../../../src/replica/types.js';
-import { inspectDirectory, type ExpectedOwner } from '../../../../src/storage/directory.js';
-import { openStore } from '../../../../src/storage/open.js';
-import { DirectoryRefused } from '../../../../src/storage/refused.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
+import { inspectDirectory, type ExpectedOwner } from '../../../../src/server/storage/directory.js';
+import { openStore } from '../../../../src/server/storage/open.js';
+import { DirectoryRefused } from '../../../../src/server/storage/refused.js';
 import { Coverage } from '../coverage.js';
 import type { Violation } from '../observation.js';
 import { Scheduler } from '../scheduler.js';

@@ -1,10 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Domain } from '../../../../src/base/ids.js';
 import { nextInt, type Random } from '../../../../src/base/random.js';
-import type { Entry, HardState, LogWrite } from '../../../../src/raft/types.js';
-import type { Store } from '../../../../src/replica/ports.js';
-import type { Loaded } from '../../../../src/replica/types.js';
-import { C, snapshotAt, domainRecord, entries, hard, logWrite, meta, readChunks } from '../../../storage/fixtures.js';
+import type { Entry, HardState, LogWrite } from '../../../../src/core/raft/types.js';
+import type { Store } from '../../../../src/core/replica/ports.js';
+import type { Loaded } from '../../../../src/core/replica/types.js';
+import {
+  C,
+  snapshotAt,
+  domainRecord,
+  entries,
+  hard,
+  logWrite,
+  meta,
+  readChunks,
+} from '../../../server/storage/fixtures.js';
 
 /** The expected contents of the disk after a job. Immutable. */
 interface State {

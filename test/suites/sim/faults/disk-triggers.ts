@@ -1,5 +1,5 @@
 import { nextInt, type Random } from '../../../../src/base/random.js';
-import { termAt } from '../../../../src/raft/log.js';
+import { termAt } from '../../../../src/core/raft/log.js';
 import type { SimMember } from '../member.js';
 import type { Step } from '../observation.js';
 import type { CrashOptions } from '../ports.js';

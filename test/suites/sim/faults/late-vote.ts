@@ -1,8 +1,8 @@
 import type { Domain } from '../../../../src/base/ids.js';
 import type { Revision } from '../../../../src/base/revision.js';
-import { isUpToDate, lastIndexOf, lastPosition, termAt } from '../../../../src/raft/log.js';
-import type { Raft } from '../../../../src/raft/state.js';
-import type { SnapshotMeta, Vote } from '../../../../src/raft/types.js';
+import { isUpToDate, lastIndexOf, lastPosition, termAt } from '../../../../src/core/raft/log.js';
+import type { Raft } from '../../../../src/core/raft/state.js';
+import type { SnapshotMeta, Vote } from '../../../../src/core/raft/types.js';
 import type { SimMember } from '../member.js';
 import type { World } from '../world.js';
 

@@ -1,7 +1,7 @@
 /** Faults in the middle of a membership change, after which only one member can win an election. */
-import { sameMember } from '../../../../src/raft/member.js';
-import type { Configuration } from '../../../../src/raft/types.js';
-import { membershipOf } from '../../../../src/raft/view.js';
+import { sameMember } from '../../../../src/core/raft/member.js';
+import type { Configuration } from '../../../../src/core/raft/types.js';
+import { membershipOf } from '../../../../src/core/raft/view.js';
 import { canLoseDisk, listsMember } from '../membership.js';
 import type { Step } from '../observation.js';
 import type { World } from '../world.js';

@@ -3,8 +3,8 @@
  * are never forwarded, and it acknowledges no renewal while an Expire is in flight. The planted command tests the
  * second line of defence, which compares the term and the lease version when the entry is applied.
  */
-import type { Lease } from '../../../../src/lease/types.js';
-import { step } from '../../../../src/raft/raft.js';
+import type { Lease } from '../../../../src/core/lease/types.js';
+import { step } from '../../../../src/core/raft/raft.js';
 import type { SimMember } from '../member.js';
 
 /**

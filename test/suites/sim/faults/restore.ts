@@ -1,13 +1,13 @@
 /** An operator who saves a backup and restores it after all disks are lost. */
 import { SNAPSHOT_CHUNK_BYTES } from '../../../../src/base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../../../src/base/revision.js';
-import { allRecords } from '../../../../src/lease/records.js';
-import type { Lease, StateRecord } from '../../../../src/lease/types.js';
-import { revisionOfSnapshot } from '../../../../src/backup/revisions.js';
-import { survivorState } from '../../../../src/backup/survivor.js';
-import { CarryOver } from '../../../../src/storage/backup/carry-over.js';
-import type { BackupHeader } from '../../../../src/storage/format/backup.js';
-import type { RestoredState } from '../../../../src/storage/format/restore.js';
+import { allRecords } from '../../../../src/core/lease/records.js';
+import type { Lease, StateRecord } from '../../../../src/core/lease/types.js';
+import { revisionOfSnapshot } from '../../../../src/server/backup/revisions.js';
+import { survivorState } from '../../../../src/server/backup/survivor.js';
+import { CarryOver } from '../../../../src/server/storage/backup/carry-over.js';
+import type { BackupHeader } from '../../../../src/server/storage/format/backup.js';
+import type { RestoredState } from '../../../../src/server/storage/format/restore.js';
 import { decodeStateRecord, encodeStateRecord } from '../../../../src/wire/record/state.js';
 import { encodeBackupSummary } from '../../../../src/wire/record/cluster.js';
 import { FREEZE_TTLS } from '../checkers/holds.js';

@@ -1,7 +1,7 @@
 /** Multi-step faults. Each step waits for the moment at which it is most dangerous. */
 import type { NodeId } from '../../../../src/base/ids.js';
 import type { Random } from '../../../../src/base/random.js';
-import { lastIndexOf } from '../../../../src/raft/log.js';
+import { lastIndexOf } from '../../../../src/core/raft/log.js';
 import type { SimMember } from '../member.js';
 import { canLoseDisk } from '../membership.js';
 import type { Step } from '../observation.js';

@@ -15,7 +15,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'own-file-before-the-rules',
-    file: 'src/replica/access/state.ts',
+    file: 'src/core/replica/access/state.ts',
     text: 'return cluster ?? file;',
     replacement: 'return file ?? cluster;',
     rule: "The cluster's rules take precedence over a node's own file.",
@@ -23,7 +23,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'one-file-changes-the-rules',
-    file: 'src/replica/access/adoption.ts',
+    file: 'src/core/replica/access/adoption.ts',
     text: ' || !isMajority(context, members)) return false;',
     replacement: ') return false;',
     rule: 'Only the file of a majority of the voters changes the rules.',
@@ -31,7 +31,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'old-files-undo-a-revocation',
-    file: 'src/replica/access/adoption.ts',
+    file: 'src/core/replica/access/adoption.ts',
     text: 'current.sources.includes(member.directory) || isEdited(member)',
     replacement: 'current.sources.length > 0 || isEdited(member)',
     rule: 'A majority replaces the rules only if one of its members is a witness of an edit.',
@@ -39,7 +39,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'leader-adopts-only-its-own-file',
-    file: 'src/replica/access/heartbeats.ts',
+    file: 'src/core/replica/access/heartbeats.ts',
     text: 'access.owesRules ||= response.wantsRules;',
     replacement: '',
     rule: 'A leader with another file fetches the rules of the majority.',
@@ -55,7 +55,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'calls-before-the-first-rules',
-    file: 'src/replica/access/adoption.ts',
+    file: 'src/core/replica/access/adoption.ts',
     text: 'if (access.isSettled || awaitsFirstRules(context, leadership)) return false;',
     replacement: 'if (access.isSettled && !awaitsFirstRules(context, leadership)) return false;',
     rule: "The leader of a new or restored cluster waits for the majority's rules before it starts a call.",
@@ -63,7 +63,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'another-file-confirmed',
-    file: 'src/replica/access/heartbeats.ts',
+    file: 'src/core/replica/access/heartbeats.ts',
     text: 'file.stored.digest !== digest && isReplicating(context, leadership)',
     replacement: 'file.stored.digest !== digest && !isReplicating(context, leadership)',
     rule: 'Until the cluster has rules, the leader confirms only a follower with its own file.',
@@ -71,7 +71,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'heartbeat-confirms-older-rules',
-    file: 'src/replica/access/heartbeats.ts',
+    file: 'src/core/replica/access/heartbeats.ts',
     text: 'if (since === (lease.access?.since ?? ZERO_REVISION) && ',
     replacement: 'if (since >= (lease.access?.since ?? ZERO_REVISION) && ',
     rule: "A heartbeat confirms only the leader's own rules.",
@@ -79,7 +79,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'delayed-heartbeat-confirms-now',
-    file: 'src/replica/access/heartbeats.ts',
+    file: 'src/core/replica/access/heartbeats.ts',
     text: 'Math.max(access.currentAt, currentAt)',
     replacement: 'time.nowMs',
     rule: 'A confirmation counts from the time of its evidence, and not from its arrival.',
@@ -87,7 +87,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'confirmation-never-ends',
-    file: 'src/replica/access/state.ts',
+    file: 'src/core/replica/access/state.ts',
     text: 'nowMs - currentAt < CONFIRMED_TIMEOUTS * electionMaxMs',
     replacement: 'nowMs - currentAt < 100 * CONFIRMED_TIMEOUTS * electionMaxMs',
     rule: 'A node that is cut off stops relying on its rules.',

@@ -5,7 +5,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'everybody-writes-genesis',
     area: 'forming',
-    file: 'src/bootstrap/machine.ts',
+    file: 'src/core/bootstrap/machine.ts',
     text: 'if (!mayBootstrap(machine) || !smallest ||',
     replacement: 'if (!mayBootstrap(machine) || (!smallest && !machine.isPermitted) ||',
     rule: 'Only the member with the lowest node id writes the Genesis record.',
@@ -14,7 +14,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'formed-without-all',
     area: 'forming',
-    file: 'src/bootstrap/machine.ts',
+    file: 'src/core/bootstrap/machine.ts',
     text: 'responses.length === peers.length && responses.every(',
     replacement: 'responses.every(',
     rule: 'A cluster bootstraps only when all initial members have responded.',
@@ -24,7 +24,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'second-genesis-accepted',
     area: 'forming',
-    file: 'src/bootstrap/machine.ts',
+    file: 'src/core/bootstrap/machine.ts',
     text: "  if (machine.state.type === 'seeking') {\n    if (genesis",
     replacement: "  if (machine.state.type !== 'storing') {\n    if (genesis",
     rule: 'A member accepts only one Genesis record in its lifetime.',
@@ -33,7 +33,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'base-from-one-clock',
     area: 'forming',
-    file: 'src/bootstrap/agreement.ts',
+    file: 'src/core/bootstrap/agreement.ts',
     text: 'const clock = Math.max(...clocks);',
     replacement: 'const clock = clocks[0] ?? 0;',
     rule: 'The token base is the highest wall clock among the initial members.',
@@ -44,7 +44,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'base-not-from-the-clock',
     area: 'forming',
-    file: 'src/bootstrap/agreement.ts',
+    file: 'src/core/bootstrap/agreement.ts',
     text: 'baseOf(clock, floor, restored)',
     replacement: 'baseOf(1_000, floor, undefined)',
     rule: 'A new incarnation issues higher tokens than the previous one did.',
@@ -53,7 +53,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'clocks-apart-accepted',
     area: 'forming',
-    file: 'src/bootstrap/agreement.ts',
+    file: 'src/core/bootstrap/agreement.ts',
     text: "apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS ? clocksApart('two members', apartMs)",
     replacement: "apartMs < 0 ? clocksApart('two members', apartMs)",
     rule: 'A bootstrap fails if the wall clocks of two members are too far apart.',
@@ -63,7 +63,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'half-made-database-kept',
     area: 'forming',
-    file: 'src/storage/initialize.ts',
+    file: 'src/server/storage/initialize.ts',
     text: '  await files.remove(database);\n',
     replacement: '',
     rule: 'A database that a crash left partly initialised is deleted.',
@@ -72,7 +72,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'identity-before-the-database-is-durable',
     area: 'forming',
-    file: 'src/storage/initialize.ts',
+    file: 'src/server/storage/initialize.ts',
     text: '  await files.syncDirectory(database);\n  await files.syncDirectory(path);\n',
     replacement: '',
     rule: "A directory is marked as a member's only after all of its contents are durable.",
@@ -81,7 +81,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'identity-before-the-mark',
     area: 'forming',
-    file: 'src/storage/initialize.ts',
+    file: 'src/server/storage/initialize.ts',
     text: '  await createMark(files, path, mark);',
     replacement: `  await replaceFile(files, path, IDENTITY_FILE, encodeIdentity({ type: 'member', cluster, node, directory, incarnation }));
   await createMark(files, path, mark);`,
@@ -91,7 +91,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'first-state-not-synced',
     area: 'forming',
-    file: 'src/storage/initialize.ts',
+    file: 'src/server/storage/initialize.ts',
     text: 'await database.batch(operations, { sync: true });',
     replacement: 'await database.batch(operations, { sync: false });',
     rule: 'The Genesis record is durable before the IDENTITY file says that the directory holds it.',
@@ -100,7 +100,7 @@ export const BOOTSTRAP_MUTANTS: readonly Mutant[] = [
   {
     name: 'token-of-the-entry-before',
     area: 'forming',
-    file: 'src/lease/grant-next.ts',
+    file: 'src/core/lease/grant-next.ts',
     text: 'token: state.revision,',
     replacement: 'token: (state.revision - (state.revision % 2)) as Lease["token"],',
     rule: 'A token is the revision of the entry that granted it.',

@@ -83,7 +83,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     replacement: 'return ttlMs - (ttlMs < 0 ? ttlMs * CLOCK_DRIFT + MIN_MARGIN_MS * MARGIN : 0);',
     also: [
       {
-        file: 'src/replica/expiry/clock.ts',
+        file: 'src/core/replica/expiry/clock.ts',
         text: 'return ttlMs * (1 + CLOCK_DRIFT) + EXPIRY_MARGIN_MS;',
         replacement: 'return ttlMs + (ttlMs < 0 ? CLOCK_DRIFT + EXPIRY_MARGIN_MS : 0);',
       },

@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.js';
 
 const POLICY = 'src/client/rpc/connection-policy.ts';
-const EXTENDED_POLL = 'src/replica/routing/extended-poll.ts';
+const EXTENDED_POLL = 'src/core/replica/routing/extended-poll.ts';
 
 /** Mutants of the rules that carry clients through a slow cluster or over a slow link. */
 export const FLEET_MUTANTS: readonly Mutant[] = [
@@ -77,7 +77,7 @@ export const FLEET_MUTANTS: readonly Mutant[] = [
   {
     name: 'absent-waiter-granted',
     area: 'lease',
-    file: 'src/replica/waiters/tracker.ts',
+    file: 'src/core/replica/waiters/tracker.ts',
     text: 'slackMs(context, waiter) > 0',
     replacement: 'slackMs(context, waiter) < 0',
     rule: 'A new leader skips an inherited waiter with slack until that waiter calls.',

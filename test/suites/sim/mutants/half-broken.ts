@@ -1,8 +1,8 @@
 import type { Mutant } from './mutant.js';
 
-const FITNESS = 'src/raft/fitness.ts';
-const VERDICTS = 'src/replica/health/verdicts.ts';
-const TRANSPORT = 'src/transport/transport.ts';
+const FITNESS = 'src/core/raft/fitness.ts';
+const VERDICTS = 'src/core/replica/health/verdicts.ts';
+const TRANSPORT = 'src/server/transport/transport.ts';
 const FITNESS_DOC = 'docs/internals/partial-failures.md';
 
 /** Mutants of the rules that judge a node that fails halfway. */
@@ -10,7 +10,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'stuck-leader-not-doubted',
     area: 'raft',
-    file: 'src/raft/follower.ts',
+    file: 'src/core/raft/follower.ts',
     text: 'raft.challenge.isLeaderStuck = message.stuck === true;',
     replacement: '',
     rule: 'A leader that cannot commit gives way.',
@@ -70,7 +70,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'stuck-during-snapshot',
     area: 'raft',
-    file: 'src/raft/evidence.ts',
+    file: 'src/core/raft/evidence.ts',
     text: "voter && flow.type === 'snapshot'",
     replacement: "voter && !voter && flow.type === 'snapshot'",
     rule: 'A leader that waits for a snapshot is not stuck.',
@@ -100,7 +100,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'transfer-to-unfit-voter',
     area: 'raft',
-    file: 'src/raft/transfer.ts',
+    file: 'src/core/raft/transfer.ts',
     text: 'fit.length > 0 ? fit : voters',
     replacement: 'fit.length < 0 ? fit : voters',
     rule: 'A leader transfers the leadership to a voter that gets large messages.',
@@ -130,7 +130,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'no-alarm-for-impaired-member',
     area: 'raft',
-    file: 'src/replica/reads/responses.ts',
+    file: 'src/core/replica/reads/responses.ts',
     text: '...impairedMembers(context).map(({ reason }) => reason),',
     replacement: '...impairedMembers(context).map(() => undefined),',
     rule: 'The leader raises an alarm for each member that fails halfway.',
@@ -140,7 +140,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'full-leader-stays',
     area: 'raft',
-    file: 'src/replica/repair/step-aside.ts',
+    file: 'src/core/replica/repair/step-aside.ts',
     text: 'return hasBadDisk(repair) || raft.diskLow;',
     replacement: 'return hasBadDisk(repair) || (raft.diskLow && false);',
     rule: 'A leader without disk space gives way.',
@@ -150,7 +150,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'undialled-path-untested',
     area: 'raft',
-    file: 'src/transport/peer.ts',
+    file: 'src/server/transport/peer.ts',
     text: "!== 'open') this.path.start(boot);",
     replacement: "=== 'closed') this.path.start(boot);",
     rule: 'A node tests the path to a peer that it could never dial.',
@@ -160,7 +160,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'fed-follower-never-joins',
     area: 'raft',
-    file: 'src/raft/fitness.ts',
+    file: 'src/core/raft/fitness.ts',
     text: 'isDiskIdle(raft) || joinsChallenge(raft)',
     replacement: 'isDiskIdle(raft) || (joinsChallenge(raft) && false)',
     rule: "A follower that gets entries joins the others' challenge of a stuck leader.",
@@ -170,7 +170,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'equally-slow-leader-steps-down',
     area: 'raft',
-    file: 'src/replica/health/stall.ts',
+    file: 'src/core/replica/health/stall.ts',
     text: 'othersWriteFaster(context));',
     replacement: 'othersWriteFaster(context) || true);',
     rule: 'A leader with a slow disk stays if the other disks are as slow.',
@@ -180,7 +180,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'late-pre-votes-ignored',
     area: 'raft',
-    file: 'src/raft/election.ts',
+    file: 'src/core/raft/election.ts',
     text: 'role.attempt - MAX_LATE_ATTEMPTS',
     replacement: 'role.attempt - 0 * MAX_LATE_ATTEMPTS',
     rule: 'Nodes elect a leader over links that are slower than the election timeout.',
@@ -190,7 +190,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'new-leader-awaits-no-replies',
     area: 'raft',
-    file: 'src/raft/leader.ts',
+    file: 'src/core/raft/leader.ts',
     text: 'raft.ticks + 2 * (raft.ticks - raft.timer.electionAt)',
     replacement: 'raft.ticks',
     rule: 'A new leader waits for its first replies as long as it has waited for the votes.',
@@ -210,7 +210,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'removal-on-old-evidence',
     area: 'raft',
-    file: 'src/replica/membership/plan.ts',
+    file: 'src/core/replica/membership/plan.ts',
     text: 'unusable.size + awaited.length',
     replacement: 'unusable.size + 0 * awaited.length',
     rule: 'A membership change waits until its voters have passed a test.',
@@ -220,7 +220,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'disk-test-without-a-write',
     area: 'raft',
-    file: 'src/replica/health/disk-test.ts',
+    file: 'src/core/replica/health/disk-test.ts',
     text: '{ passed: diskTest.passed, writeMs',
     replacement: '{ passed: diskTest.asked, writeMs',
     rule: 'A member passes a test only once it has synced a write.',
@@ -230,7 +230,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'repeated-probe-carries-entries',
     area: 'raft',
-    file: 'src/raft/replication.ts',
+    file: 'src/core/raft/replication.ts',
     text: 'flow.request === 0 ? raft.options.maxAppendBytes : 0',
     replacement: 'raft.options.maxAppendBytes',
     rule: 'A repeated probe carries no entries.',
@@ -240,7 +240,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'burst-in-one-append',
     area: 'raft',
-    file: 'src/raft/replication.ts',
+    file: 'src/core/raft/replication.ts',
     text: 'Math.min(left, raft.options.maxAppendBytes)',
     replacement: 'left',
     rule: 'Entries travel in messages that a narrow link carries within an election timeout.',
@@ -250,7 +250,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'forgotten-connections-kept',
     area: 'raft',
-    file: 'src/transport/silence.ts',
+    file: 'src/server/transport/silence.ts',
     text: 'if (isSilent() && redialEcho())',
     replacement: 'if (isSilent() && halfMs < 0 && redialEcho())',
     rule: 'A node replaces silent connections to a peer that accepts a new one.',
@@ -260,7 +260,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'blocked-calls-unnoticed',
     area: 'raft',
-    file: 'src/transport/path.ts',
+    file: 'src/server/transport/path.ts',
     text: "this.#blocksCalls ? 'late' : state",
     replacement: "this.#blocksCalls && state === 'late' ? 'late' : state",
     rule: 'A leader that gets no forwarded calls gives way.',
@@ -270,7 +270,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'waiting-calls-unacknowledged',
     area: 'raft',
-    file: 'src/transport/forwarded-stream.ts',
+    file: 'src/server/transport/forwarded-stream.ts',
     text: 'if (parts.length > 0) this.#acknowledgement.incur();',
     replacement: '',
     rule: 'A leader acknowledges forwarded calls whose results take long.',
@@ -280,7 +280,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'retry-waits-for-its-entry',
     area: 'lease',
-    file: 'src/replica/leader/dispatch.ts',
+    file: 'src/core/replica/leader/dispatch.ts',
     text: "if (known?.type !== 'live' ||",
     replacement: "if (known?.type !== 'live' || call.ttlMs > 0 ||",
     rule: 'The retry of a granted acquire needs no disk.',
@@ -290,7 +290,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'snapshots-on-a-slow-disk',
     area: 'storage',
-    file: 'src/replica/snapshot/save.ts',
+    file: 'src/core/replica/snapshot/save.ts',
     text: '(isSlow ? SLOW_DISK_FACTOR : 1)',
     replacement: '(isSlow ? Math.min(SLOW_DISK_FACTOR, 1) : 1)',
     rule: 'A slow disk spends its time on the log.',
@@ -300,7 +300,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'draining-voter-counts',
     area: 'raft',
-    file: 'src/replica/membership/plan.ts',
+    file: 'src/core/replica/membership/plan.ts',
     text: '[...impaired, ...stopping]',
     replacement: '[...impaired, ...stopping.slice(0, 0)]',
     rule: 'A membership change does not count on a voter that is shutting down.',
@@ -310,7 +310,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'ready-before-commit',
     area: 'raft',
-    file: 'src/monitoring/readiness.ts',
+    file: 'src/server/monitoring/readiness.ts',
     text: 'return isSettled ? []',
     replacement: 'return isSettled || voters.length > 0 ? []',
     rule: 'A new voter passes its probe only once its membership is committed.',
@@ -320,7 +320,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'probe-without-a-write',
     area: 'raft',
-    file: 'src/monitoring/readiness.ts',
+    file: 'src/server/monitoring/readiness.ts',
     text: 'if (durableSeq >= nextSeq) return true;',
     replacement: 'if (durableSeq >= nextSeq - 1) return true;',
     rule: "A voter's probe waits for a write that is newer than the question.",
@@ -330,7 +330,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'probe-ignores-late-path',
     area: 'raft',
-    file: 'src/monitoring/readiness.ts',
+    file: 'src/server/monitoring/readiness.ts',
     text: "?.path === 'late' || missesDiskTests(context)",
     replacement: "?.path === 'late' && missesDiskTests(context) || missesDiskTests(context)",
     rule: 'A voter that gets no large messages fails its probe.',
@@ -340,7 +340,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'probe-ignores-missed-tests',
     area: 'raft',
-    file: 'src/monitoring/readiness.ts',
+    file: 'src/server/monitoring/readiness.ts',
     text: '|| missesDiskTests(context))',
     replacement: "|| (missesDiskTests(context) && leader.node === ''))",
     rule: 'A voter that gets no entries fails its probe.',
@@ -360,7 +360,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'slow-voter-not-awaited',
     area: 'raft',
-    file: 'src/raft/evidence.ts',
+    file: 'src/core/raft/evidence.ts',
     text: '>= SLOW_VOTER_TIMEOUTS * raft',
     replacement: '>= 0 * SLOW_VOTER_TIMEOUTS * raft',
     rule: 'A new leader waits for a live voter that is still storing its term.',
@@ -370,7 +370,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'removal-leaves-full-disks',
     area: 'raft',
-    file: 'src/replica/health/disk-space.ts',
+    file: 'src/core/replica/health/disk-space.ts',
     text: '.filter(({ diskLow }) => diskLow)',
     replacement: '.filter(({ diskLow }) => diskLow && all.length === 0)',
     rule: 'A removal leaves a majority that has the space to grant.',
@@ -380,7 +380,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'leader-removes-itself',
     area: 'raft',
-    file: 'src/replica/membership/plan.ts',
+    file: 'src/core/replica/membership/plan.ts',
     text: 'const isOwnRemoval = node === facts.self.node && !force;',
     replacement: 'const isOwnRemoval = false as boolean;',
     rule: 'A leader leaves its own removal to its successor, which knows its own paths to the other voters.',
@@ -400,7 +400,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'appends-replace-heartbeats',
     area: 'raft',
-    file: 'src/raft/evidence.ts',
+    file: 'src/core/raft/evidence.ts',
     text: 'withoutHeartbeatsTicks < WITHOUT_HEARTBEATS_TIMEOUTS',
     replacement: 'withoutHeartbeatsTicks < 1_000 * WITHOUT_HEARTBEATS_TIMEOUTS',
     rule: 'A leader steps down if its heartbeats get no replies, even while its entries commit.',
@@ -410,7 +410,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'late-quorum-is-not-stuck',
     area: 'raft',
-    file: 'src/raft/fitness.ts',
+    file: 'src/core/raft/fitness.ts',
     text: 'late.length > 0 &&',
     replacement: 'late.length < 0 &&',
     rule: 'A leader whose quorum needs a late path asks its other followers to support a challenge.',

@@ -6,7 +6,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'call-for-another-leadership-served',
     area: 'lease',
-    file: 'src/replica/routing/route.ts',
+    file: 'src/core/replica/routing/route.ts',
     text: 'if (context.leadership?.term !== term) complete(',
     replacement: 'if (context.leadership === undefined) complete(',
     rule: 'A call forwarded in one term is not served in another, where it could take effect after its response.',
@@ -15,7 +15,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'expire-of-another-term',
     area: 'lease',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: `CommandOf<'expire'>, term: number, effects: ApplyEffects): void {
   if (command.term !== term) return;`,
     replacement: `CommandOf<'expire'>, term: number, effects: ApplyEffects): void {
@@ -27,7 +27,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'renewal-without-round',
     area: 'lease',
-    file: 'src/replica/expiry/renewal.ts',
+    file: 'src/core/replica/expiry/renewal.ts',
     text: 'afterRound(context, leadership, settled);',
     replacement: 'settled();',
     rule: 'A renewal is acknowledged only after a ReadIndex round.',
@@ -36,7 +36,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'round-under-way-joined',
     area: 'lease',
-    file: 'src/raft/read-index.ts',
+    file: 'src/core/raft/read-index.ts',
     text: "emit(raft, { type: 'pendingRound', round: role.rounds.issued + 1 });",
     replacement:
       "emit(raft, { type: 'pendingRound', round: Math.max(role.rounds.issued, role.rounds.confirmed + 1) });",
@@ -46,7 +46,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'round-taken-as-confirmed',
     area: 'lease',
-    file: 'src/raft/read-index.ts',
+    file: 'src/core/raft/read-index.ts',
     text: 'voter === raft.key ? rounds.issued : (leader.peers.get(voter)?.round ?? 0),',
     replacement: 'leader.peers.has(voter) || voter === raft.key ? rounds.issued : 0,',
     rule: 'A ReadIndex round needs responses from a quorum.',
@@ -55,7 +55,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'renewal-does-not-move-the-clock',
     area: 'lease',
-    file: 'src/replica/expiry/renewal.ts',
+    file: 'src/core/replica/expiry/renewal.ts',
     text: `  renewTimer(timer, arrivedAt);
 `,
     replacement: `  if (arrivedAt < 0) renewTimer(timer, arrivedAt);
@@ -67,7 +67,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'repeated-grant-is-no-renewal',
     area: 'lease',
-    file: 'src/replica/expiry/renewal.ts',
+    file: 'src/core/replica/expiry/renewal.ts',
     text: `    renewOne(context, leadership, timer, arrivedAt, () => {
       unlessExpiring(leadership, [lease], resume);
     });
@@ -85,7 +85,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'repeated-grant-without-void',
     area: 'lease',
-    file: 'src/replica/expiry/renewal.ts',
+    file: 'src/core/replica/expiry/renewal.ts',
     text: `    renewOne(context, leadership, timer, arrivedAt, () => {
       unlessExpiring(leadership, [lease], resume);
     });
@@ -101,7 +101,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'repeated-grant-without-round',
     area: 'lease',
-    file: 'src/replica/leader/dispatch.ts',
+    file: 'src/core/replica/leader/dispatch.ts',
     text: '  afterRound(context, leadership, () => {\n    if (!request.done && !deferForEndWait(context, leadership, request))\n      respondGranted(context, leadership, request, known.lease);\n  });',
     replacement: '  respondGranted(context, leadership, request, known.lease);',
     rule: 'The retry of a granted acquire is acknowledged only after a ReadIndex round.',
@@ -110,12 +110,12 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'recorded-grant-answered',
     area: 'lease',
-    file: 'src/replica/leader/respond.ts',
+    file: 'src/core/replica/leader/respond.ts',
     text: 'if (now?.token === lease.token) {',
     replacement: 'if (now?.token === lease.token || lease.token > 0) {',
     also: [
       {
-        file: 'src/replica/leader/respond.ts',
+        file: 'src/core/replica/leader/respond.ts',
         text: "respondToAcquire(context, request, { type: 'granted', lease: grantView(context.lease, now) });",
         replacement:
           "respondToAcquire(context, request, { type: 'granted', lease: grantView(context.lease, now ?? lease) });",
@@ -128,7 +128,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'expiring-state-off',
     area: 'lease',
-    file: 'src/replica/expiry/propose-due.ts',
+    file: 'src/core/replica/expiry/propose-due.ts',
     text: 'else timer.expiring = [];',
     replacement: 'else enqueue(clock, timer, context.time.nowMs + RETRY_MS);',
     rule: 'While an Expire is in flight, calls for that lease wait for its outcome.',
@@ -137,7 +137,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'expire-of-another-token',
     area: 'lease',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     // The version check alone would protect most successors, so this mutant removes it too.
     text: 'const lease = liveLease(state, key);\n    if (lease?.version !== key.version) continue;',
     replacement: 'const lease = state.leases.get(key.domain);\n    if (lease === undefined) continue;',
@@ -147,7 +147,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'expire-of-another-version',
     area: 'lease',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: 'if (lease?.version !== key.version) continue;',
     replacement: 'if (lease === undefined) continue;',
     rule: 'An Expire is ignored if a Checkpoint or ClearCheckpoint of the lease was applied after it was decided.',
@@ -156,7 +156,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'waiters-of-an-ended-lease-dropped',
     area: 'lease',
-    file: 'src/replica/expiry/clock.ts',
+    file: 'src/core/replica/expiry/clock.ts',
     text: '  const { expiring = [], awaitingClear, lifeline } = timer;',
     replacement: `  const { awaitingClear, lifeline } = timer;
   const expiring: (() => void)[] = [];`,
@@ -167,7 +167,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'flag-set-at-apply',
     area: 'lease',
-    file: 'src/replica/expiry/renewal.ts',
+    file: 'src/core/replica/expiry/renewal.ts',
     text: `  if (timer.checkpointIndex > context.applied) return true;
 `,
     replacement: '',
@@ -177,7 +177,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'checkpoint-not-voided',
     area: 'lease',
-    file: 'src/replica/expiry/renewal.ts',
+    file: 'src/core/replica/expiry/renewal.ts',
     text: 'return lease?.token === timer.token && lease.checkpointLeftMs !== undefined;',
     replacement: 'return lease?.token === timer.token && lease.token === 0;',
     rule: 'A renewal of a checkpointed lease is acknowledged only after a ClearCheckpoint.',
@@ -186,7 +186,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'only-the-writer-voids',
     area: 'lease',
-    file: 'src/replica/expiry/renewal.ts',
+    file: 'src/core/replica/expiry/renewal.ts',
     text: 'lease.checkpointLeftMs !== undefined;',
     replacement: 'lease.checkpointLeftMs !== undefined && timer.checkpointIndex > 0;',
     rule: 'A renewal also clears a Checkpoint that an earlier leader wrote.',
@@ -195,7 +195,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'answered-when-void-is-appended',
     area: 'lease',
-    file: 'src/replica/expiry/renewal.ts',
+    file: 'src/core/replica/expiry/renewal.ts',
     text: "{ type: 'clearCheckpoint', leases }, { resume });",
     replacement: `{ type: 'clearCheckpoint', leases });
     if (index !== undefined) resume();`,
@@ -205,7 +205,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'checkpoint-not-read',
     area: 'lease',
-    file: 'src/replica/expiry/clock.ts',
+    file: 'src/core/replica/expiry/clock.ts',
     text: `  if (deadline !== undefined) return deadline - from;
   return checkpointLeftMs ?? leaderTtl(ttlMs);`,
     replacement: '  return Math.max(leaderTtl(ttlMs), (deadline ?? 0) - from, checkpointLeftMs ?? 0);',
@@ -216,14 +216,14 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'served-before-the-noop',
     area: 'lease',
-    file: 'src/replica/leader/dispatch.ts',
+    file: 'src/core/replica/leader/dispatch.ts',
     text: `if (leadership.ready === undefined) leadership.waiting.push(request);
   else start(context, leadership, request);`,
     replacement: 'start(context, leadership, request);',
     // The wait for the first Advance would still hold back the proposals.
     also: [
       {
-        file: 'src/replica/leader/propose.ts',
+        file: 'src/core/replica/leader/propose.ts',
         text: 'if (grantsBlocked(leadership.revisions)) return {',
         replacement: 'if (leadership.ready !== undefined && grantsBlocked(leadership.revisions)) return {',
       },
@@ -234,12 +234,12 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'clock-before-the-noop',
     area: 'lease',
-    file: 'src/replica/leadership.ts',
+    file: 'src/core/replica/leadership.ts',
     text: "    log(context, 'info', 'elected leader', { term });\n",
     replacement: '    becomeReady(context, context.leadership);\n',
     also: [
       {
-        file: 'src/replica/apply.ts',
+        file: 'src/core/replica/apply.ts',
         text: '  else if (entry.term === leadership.term) {\n',
         replacement: '  else if (entry.term < 0) {\n',
       },
@@ -251,7 +251,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     // See also etcd#12291.
     name: 'wall-clock-deadline',
     area: 'lease',
-    file: 'src/replica/leadership.ts',
+    file: 'src/core/replica/leadership.ts',
     text: `  inheritTimers(context, leadership);
 `,
     replacement: `  inheritTimers(context, leadership);
@@ -259,7 +259,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
 `,
     also: [
       {
-        file: 'src/replica/expiry/clock.ts',
+        file: 'src/core/replica/expiry/clock.ts',
         text: 'return startTimer(clock, lease, inherited.from, inheritedTtl(inherited, lease));',
         replacement: `const { unixMs } = clock as { unixMs?: number };
     const leftMs = lease.grantedAtUnixMs + leaderTtl(lease.ttlMs) - (unixMs ?? 0);
@@ -272,18 +272,18 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'lease-clock-kept-across-terms',
     area: 'lease',
-    file: 'src/replica/leadership.ts',
+    file: 'src/core/replica/leadership.ts',
     text: '  if (leadership !== undefined && (!leads || leadership.term !== term)) {\n    context.leadership = undefined;\n',
     replacement:
       '  const kept = context as { clock?: Leadership["expiry"]["clock"] };\n  if (leadership !== undefined && (!leads || leadership.term !== term)) {\n    kept.clock = leadership.expiry.clock;\n    context.leadership = undefined;\n',
     also: [
       {
-        file: 'src/replica/leadership.ts',
+        file: 'src/core/replica/leadership.ts',
         text: 'expiry: expiry.createLeaderState(),',
         replacement: 'expiry: { ...expiry.createLeaderState(), ...(kept.clock && { clock: kept.clock }) },',
       },
       {
-        file: 'src/replica/leadership.ts',
+        file: 'src/core/replica/leadership.ts',
         text: `  inheritTimers(context, leadership);
 `,
         replacement: `  for (const [domain, { token }] of leadership.expiry.clock.timers) {
@@ -299,7 +299,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'granted-lease-not-timed',
     area: 'lease',
-    file: 'src/replica/expiry/tracking.ts',
+    file: 'src/core/replica/expiry/tracking.ts',
     text: 'for (const lease of applied.granted) startTimer(expiry.clock, lease, from, leaderTtl(lease.ttlMs));',
     replacement:
       'for (const lease of applied.granted) startTimer(expiry.clock, lease, from, leaderTtl(lease.ttlMs) * 1e6);',
@@ -310,7 +310,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'read-without-round',
     area: 'lease',
-    file: 'src/replica/leader/dispatch.ts',
+    file: 'src/core/replica/leader/dispatch.ts',
     text: `  afterRound(context, leadership, () => {
     runOrDeferRead(context.reads, request.arrivedAt, task);
   });`,
@@ -322,7 +322,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'handed-back-as-not-done',
     area: 'lease',
-    file: 'src/replica/leader/dispatch.ts',
+    file: 'src/core/replica/leader/dispatch.ts',
     text: "const outcome = request.proposed ? 'unknown' : 'not-done';",
     replacement: "const outcome = 'not-done';",
     rule: 'A deposed leader reports an unknown outcome for a call whose entry may be in a log.',
@@ -331,7 +331,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'earlier-attempt-forgotten',
     area: 'lease',
-    file: 'src/replica/routing/route.ts',
+    file: 'src/core/replica/routing/route.ts',
     text: "if (outcome === 'unknown') clientRequest.attempted = true;",
     replacement: 'if (outcome === undefined) clientRequest.attempted = true;',
     rule: 'If an earlier attempt had an unknown outcome, so does the call, even if its last attempt was rejected.',
@@ -340,7 +340,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'call-lost-with-the-leadership',
     area: 'lease',
-    file: 'src/replica/leadership.ts',
+    file: 'src/core/replica/leadership.ts',
     text: `    returnRequests(context, leadership);
 `,
     replacement: `    if (term < 0) returnRequests(context, leadership);

@@ -1,10 +1,10 @@
 import type { Mutant } from './mutant.js';
 
-const NODE = 'src/server/admission/lifeline.ts';
-const SERVE = 'src/replica/lifelines/serve.ts';
-const STATE = 'src/replica/lifelines/state.ts';
-const SUCCESSORS = 'src/replica/lifelines/successors.ts';
-const TICK = 'src/replica/lifelines/tick.ts';
+const NODE = 'src/server/api/admission/lifeline.ts';
+const SERVE = 'src/core/replica/lifelines/serve.ts';
+const STATE = 'src/core/replica/lifelines/state.ts';
+const SUCCESSORS = 'src/core/replica/lifelines/successors.ts';
+const TICK = 'src/core/replica/lifelines/tick.ts';
 const COMMON = { area: 'lease', source: 'docs/internals/lifelines.md' } as const;
 
 /** Mutants of the rules that decide when a crash grace ends a lease. */
@@ -61,7 +61,7 @@ export const LIFELINE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'witness-at-silent-node',
-    file: 'src/replica/lifelines/witnesses.ts',
+    file: 'src/core/replica/lifelines/witnesses.ts',
     text: '< silentMs',
     replacement: '< silentMs * Infinity',
     rule: 'Only a witness at a responsive node counts.',

@@ -7,7 +7,7 @@ export const LIMITS_MUTANTS: readonly Mutant[] = [
   {
     name: 'limits-entry-ignored',
     area: 'lease',
-    file: 'src/lease/limits.ts',
+    file: 'src/core/lease/limits.ts',
     text: '  setLimits(state, after);\n',
     replacement: '  if (change.queue === -1) setLimits(state, after);\n',
     rule: 'A limits entry takes effect at its revision on every member.',
@@ -17,7 +17,7 @@ export const LIMITS_MUTANTS: readonly Mutant[] = [
   {
     name: 'limits-taken-when-proposed',
     area: 'lease',
-    file: 'src/replica/leader/dispatch.ts',
+    file: 'src/core/replica/leader/dispatch.ts',
     text: 'change: stateChange(limits), by',
     replacement: 'change: { ...context.lease.limits, ...stateChange(limits) }, by',
     rule: 'A change applies to the limits at the time of its entry, not to those that its proposer saw.',
@@ -27,7 +27,7 @@ export const LIMITS_MUTANTS: readonly Mutant[] = [
   {
     name: 'lowered-limit-blocks-who-waits',
     area: 'lease',
-    file: 'src/lease/grant-next.ts',
+    file: 'src/core/lease/grant-next.ts',
     text: 'if (queue === undefined || state.grantsFrozen) return;',
     replacement: 'if (queue === undefined || state.grantsFrozen || queue.length > state.limits.queue) return;',
     rule: 'A waiter is granted in its turn, even if a limit was lowered after it was queued.',
@@ -37,7 +37,7 @@ export const LIMITS_MUTANTS: readonly Mutant[] = [
   {
     name: 'old-limit-kept-for-waiters',
     area: 'lease',
-    file: 'src/lease/limits.ts',
+    file: 'src/core/lease/limits.ts',
     text: 'const after = { ...before, ...change };',
     replacement: 'const after = { ...before, ...change, waitersPerPrincipal: before.waitersPerPrincipal };',
     rule: 'Every limit that the entry names takes effect at its revision.',
@@ -47,7 +47,7 @@ export const LIMITS_MUTANTS: readonly Mutant[] = [
   {
     name: 'limits-of-genesis-after-a-snapshot',
     area: 'storage',
-    file: 'src/replica/snapshot/transfer.ts',
+    file: 'src/core/replica/snapshot/transfer.ts',
     text: 'loadInSteps(incoming.summary, genesis.numbering,',
     replacement: 'loadInSteps({ ...incoming.summary, limits: genesis.limits }, genesis.numbering,',
     rule: 'An installed snapshot includes the current limits.',
@@ -56,7 +56,7 @@ export const LIMITS_MUTANTS: readonly Mutant[] = [
   {
     name: 'limits-of-genesis-after-a-start',
     area: 'storage',
-    file: 'src/replica/create-context.ts',
+    file: 'src/core/replica/create-context.ts',
     text: 'createState(loaded.summary, genesis.numbering,',
     replacement: 'createState({ ...loaded.summary, limits: genesis.limits }, genesis.numbering,',
     rule: 'A restarted node loads the current limits from its state table.',
@@ -65,7 +65,7 @@ export const LIMITS_MUTANTS: readonly Mutant[] = [
   {
     name: 'new-prefix-counted-from-nothing',
     area: 'lease',
-    file: 'src/lease/quotas.ts',
+    file: 'src/core/lease/quotas.ts',
     text: 'counts.prefixes.get(prefix) ?? below(state, prefix)',
     replacement:
       'counts.prefixes.get(prefix) ?? { leases: 0, coolDowns: 0, waiters: 0 * below(state, prefix).waiters }',
@@ -76,7 +76,7 @@ export const LIMITS_MUTANTS: readonly Mutant[] = [
   {
     name: 'quota-edit-ignores-pending-entries',
     area: 'lease',
-    file: 'src/replica/leader/edit-quota.ts',
+    file: 'src/core/replica/leader/edit-quota.ts',
     text: 'let index = lastIndex(raft);',
     replacement: 'let index = Math.min(applied, lastIndex(raft));',
     rule: 'The change of one prefix quota keeps the changes that are in the log but not yet applied.',

@@ -5,7 +5,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'members-counted-by-node',
     area: 'raft',
-    file: 'src/raft/member.ts',
+    file: 'src/core/raft/member.ts',
     text: 'return `${member.node}/${member.directory}` as MemberKey;',
     replacement: 'return `${member.node}/` as MemberKey;',
     rule: 'The same node with a different data directory is a different member.',
@@ -14,7 +14,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'retired-by-an-older-report',
     area: 'raft',
-    file: 'src/raft/replacement.ts',
+    file: 'src/core/raft/replacement.ts',
     text: 'if (index < own.index) return undefined;',
     replacement: 'if (index < 0) return undefined;',
     rule: "A report from before a member's latest configuration does not retire it.",
@@ -24,7 +24,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'retired-while-joining',
     area: 'raft',
-    file: 'src/raft/replacement.ts',
+    file: 'src/core/raft/replacement.ts',
     text: 'if (!isVoter(own, key) && !isListed(',
     replacement: 'if (index < 0 && !isVoter(own, key) && !isListed(',
     rule: 'A member retires only if it knows that its addition was committed.',
@@ -34,7 +34,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'follower-refuses-unlisted',
     area: 'raft',
-    file: 'src/raft/election.ts',
+    file: 'src/core/raft/election.ts',
     text: "  if (raft.role.type !== 'leader') return false;\n  if (openConfigurations",
     replacement: '  if (openConfigurations',
     rule: 'Only a leader tells a node that it is not a member, because a follower may not know the newest members.',
@@ -44,7 +44,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'told-before-removal-is-committed',
     area: 'raft',
-    file: 'src/raft/election.ts',
+    file: 'src/core/raft/election.ts',
     text: 'if (openConfigurations(raft.configurations, raft.commit).some((each) => isListed(each, keyOf(from)))) return false;',
     replacement: 'if (isListed(currentConfiguration(raft.configurations), keyOf(from))) return false;',
     rule: 'A node is told of its removal only after the commit. Until then it may be the only electable member.',
@@ -54,7 +54,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'members-count-when-committed',
     area: 'raft',
-    file: 'src/raft/commit.ts',
+    file: 'src/core/raft/commit.ts',
     text: 'quorumValue(currentConfiguration(raft.configurations).voterSets,',
     replacement:
       'quorumValue((raft.configurations.findLast(({ index: at }) => at <= raft.commit) ?? currentConfiguration(raft.configurations)).voterSets,',
@@ -64,7 +64,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'one-majority-of-both-halves',
     area: 'raft',
-    file: 'src/raft/quorum.ts',
+    file: 'src/core/raft/quorum.ts',
     text: 'const keys = voterSets.map((voterSet) => voterSet.map(keyOf));',
     replacement: 'const keys = [[...new Set(voterSets.flat().map(keyOf))]];',
     rule: 'A joint configuration needs separate majorities of the incoming and the outgoing voters.',
@@ -73,7 +73,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'joint-left-before-committed',
     area: 'raft',
-    file: 'src/raft/membership.ts',
+    file: 'src/core/raft/membership.ts',
     text: 'if (current.index > raft.commit || raft.commit',
     replacement: 'if (raft.commit',
     rule: 'A leader leaves a joint configuration only after it is committed.',
@@ -82,7 +82,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'leader-outside-counts-itself',
     area: 'raft',
-    file: 'src/raft/commit.ts',
+    file: 'src/core/raft/commit.ts',
     text: 'quorumValue(currentConfiguration(raft.configurations).voterSets,',
     replacement:
       'quorumValue(currentConfiguration(raft.configurations).voterSets.map((half) => (half.includes(raft.key) ? half : [...half, raft.key])),',
@@ -92,7 +92,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'learners-counted',
     area: 'raft',
-    file: 'src/raft/quorum.ts',
+    file: 'src/core/raft/quorum.ts',
     text: 'const voterSets = [configuration.voters, configuration.outgoing]',
     replacement: 'const voterSets = [[...configuration.voters, ...configuration.learners], configuration.outgoing]',
     rule: 'Learners do not count towards any quorum.',
@@ -101,7 +101,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'leaver-leads-on',
     area: 'raft',
-    file: 'src/raft/membership.ts',
+    file: 'src/core/raft/membership.ts',
     text: '  } else if (!isVoter(current, raft.key)) startTransfer(raft, undefined);',
     replacement: '  }',
     rule: 'A leader that is no longer a voter transfers leadership.',
@@ -110,7 +110,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'snapshot-without-outgoing-half',
     area: 'raft',
-    file: 'src/replica/snapshot/save.ts',
+    file: 'src/core/replica/snapshot/save.ts',
     text: 'term: context.appliedTerm, configuration, configurationIndex: index }',
     replacement:
       'term: context.appliedTerm, configuration: { ...configuration, outgoing: [] }, configurationIndex: index }',
@@ -120,7 +120,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'members-not-taken-back',
     area: 'raft',
-    file: 'src/raft/configuration.ts',
+    file: 'src/core/raft/configuration.ts',
     text: `  while (configurations.length > 1 && currentConfiguration(configurations).index >= from) configurations.pop();
   assert(currentConfiguration(configurations).index < from, () => \`no configuration is left before \${from}\`);
 `,
@@ -131,7 +131,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'removed-member-campaigns',
     area: 'raft',
-    file: 'src/raft/election.ts',
+    file: 'src/core/raft/election.ts',
     text: `  raft.removed = true;
 `,
     replacement: '',
@@ -142,7 +142,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'promoted-without-the-log',
     area: 'raft',
-    file: 'src/replica/membership/plan.ts',
+    file: 'src/core/replica/membership/plan.ts',
     text: 'if (follower.match >= since && lag <= CAUGHT_UP_ENTRIES) return undefined;',
     replacement: 'if (lag <= CAUGHT_UP_ENTRIES) return undefined;',
     rule: 'A learner is promoted only after it has caught up with the leader.',
@@ -152,7 +152,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'removal-that-loses-the-majority',
     area: 'raft',
-    file: 'src/replica/membership/plan.ts',
+    file: 'src/core/replica/membership/plan.ts',
     text: '  if (force) return undefined;',
     replacement: '  if (force || unusable.size < voters.length) return undefined;',
     rule: 'Unless it is forced, a change is rejected if the leader would not hear a majority of the new voters.',
@@ -161,7 +161,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'address-of-the-outgoing-half-lost',
     area: 'raft',
-    file: 'src/replica/membership/plan.ts',
+    file: 'src/core/replica/membership/plan.ts',
     text: 'learners: without(learners, node), addresses };\n  if (to.voters',
     replacement:
       'learners: without(learners, node), addresses: addresses.filter((each) => each.node !== node) };\n  if (to.voters',
@@ -171,7 +171,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'unlisted-directory-joins',
     area: 'forming',
-    file: 'src/bootstrap/machine.ts',
+    file: 'src/core/bootstrap/machine.ts',
     text: 'return listedDirectory === self.directory &&',
     replacement: "return (listedDirectory !== '' || self.node !== '') &&",
     rule: 'A directory that Genesis does not list accepts the record only once a configuration lists it.',
@@ -180,7 +180,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'diverged-from-those-who-responded',
     area: 'raft',
-    file: 'src/monitoring/divergence.ts',
+    file: 'src/server/monitoring/divergence.ts',
     text: 'countVotes(voterSets, votes)',
     replacement: 'countVotes(voterSets.map((voters) => voters.filter((key) => votes.has(key))), votes)',
     rule: 'Only the hash of a quorum of all voters stops a member.',
@@ -190,7 +190,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'diverged-member-stays',
     area: 'raft',
-    file: 'src/monitoring/divergence.ts',
+    file: 'src/server/monitoring/divergence.ts',
     text: 'hashes.filter((each) => each.hash !== hash)',
     replacement: '[]',
     rule: 'A member whose hash differs from that of a quorum stops.',
@@ -200,7 +200,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'move-keeps-the-incarnation',
     area: 'storage',
-    file: 'src/storage/move.ts',
+    file: 'src/server/storage/move.ts',
     text: '{ ...old, incarnation: movedIncarnation(old.incarnation, sorted) }',
     replacement: '{ ...{ incarnation: movedIncarnation(old.incarnation, sorted) }, ...old }',
     rule: 'A moved member has a new incarnation, so it cannot join the cluster from which it was copied.',
@@ -210,7 +210,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: 'move-forgets-the-vote',
     area: 'storage',
-    file: 'src/storage/move.ts',
+    file: 'src/server/storage/move.ts',
     text: '    ...loaded,\n',
     replacement: '    ...loaded,\n    hard: { term: loaded.hard.term, vote: undefined },\n',
     rule: 'A moved member keeps its vote.',

@@ -7,7 +7,7 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'release-ignores-the-hold',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: 'closeFor(state, lease, holdLeftMs(lease, command), effects);',
     replacement: 'closeFor(state, lease, 0, effects);',
     rule: 'After a release, the domain stays closed for the rest of the minimum hold.',
@@ -15,7 +15,7 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'expiry-ignores-the-hold',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: 'Math.max(lease.coolDownMs, holdLeftMs(lease, key))',
     replacement: 'lease.coolDownMs',
     rule: 'After an expiry, the domain stays closed for the rest of the minimum hold.',
@@ -23,7 +23,7 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'checkpoint-drops-the-hold',
-    file: 'src/lease/mutate.ts',
+    file: 'src/core/lease/mutate.ts',
     text: ': changed, lease)',
     replacement: ': changed, { shared: lease.shared })',
     rule: 'A lease keeps its minimum hold when it is checkpointed.',
@@ -31,7 +31,7 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'hold-counted-by-wall-clocks',
-    file: 'src/replica/holds/elapsed.ts',
+    file: 'src/core/replica/holds/elapsed.ts',
     text: 'elapsedMs(context, lease.domain)',
     replacement: 'Math.max(elapsedMs(context, lease.domain), context.time.unixMs - lease.grantedAtUnixMs)',
     rule: "A new leader counts a hold on its own monotonic clock, not from the granting leader's wall-clock time.",
@@ -39,7 +39,7 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'hold-from-a-snapshot-taken-as-served',
-    file: 'src/replica/holds/state.ts',
+    file: 'src/core/replica/holds/state.ts',
     text: 'if (minHoldMs !== undefined) starts.set(domain, -heldMs);',
     replacement: 'if (minHoldMs !== undefined) starts.set(domain, -heldMs - minHoldMs);',
     rule: 'A new leader that has a lease from a snapshot counts its hold from the load of that snapshot.',
@@ -47,7 +47,7 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'hold-counted-from-the-start',
-    file: 'src/replica/holds/elapsed.ts',
+    file: 'src/core/replica/holds/elapsed.ts',
     text: 'starts.set(lease.domain, now)',
     replacement: 'starts.set(lease.domain, 0)',
     rule: 'A member counts a hold from the moment at which it applied the grant.',
@@ -55,7 +55,7 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'hold-restarts-at-the-release',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: 'holdLeftMs(lease, command)',
     replacement: 'holdLeftMs(lease, {})',
     rule: 'The time for which a lease was live counts towards its minimum hold.',
@@ -63,7 +63,7 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'checkpoint-of-an-earlier-hold',
-    file: 'src/lease/checkpoint.ts',
+    file: 'src/core/lease/checkpoint.ts',
     text: 'holdOf(state, domain)?.since === since',
     replacement: '(holdOf(state, domain)?.since ?? 0) >= since',
     rule: 'The checkpoint of a hold does not shorten the next hold of its domain.',
@@ -71,7 +71,7 @@ export const MIN_HOLD_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'retry-ends-the-next-cool-down',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: ' || coolDown.since > command.token',
     replacement: '',
     rule: 'An operator ends only a cool-down that had begun when the operator looked.',

@@ -39,8 +39,8 @@ describe('the mutants', () => {
 
 const STACK = `AssertionFailed: the log would be cut at 3
     at assert (/fencepost/src/base/assert.ts:18:9)
-    at cutEntries$1 (/fencepost/src/raft/log.ts:61:3)
-    at cutLog (/fencepost/src/raft/persist.ts:40:3)`;
+    at cutEntries$1 (/fencepost/src/core/raft/log.ts:61:3)
+    at cutLog (/fencepost/src/core/raft/persist.ts:40:3)`;
 
 function failed(by: 'check' | 'assertion' | 'relation', code: string, text: string): RunResult {
   return {

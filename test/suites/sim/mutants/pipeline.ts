@@ -5,7 +5,7 @@ export const PIPELINE_MUTANTS: readonly Mutant[] = [
   {
     name: 'stream-ignores-domain-order',
     area: 'lease',
-    file: 'src/server/pipeline/operation.ts',
+    file: 'src/server/api/pipeline/operation.ts',
     text: 'this.names = unordered ? [] : namesOf(call);',
     replacement: 'this.names = unordered || id >= 0 ? [] : namesOf(call);',
     rule: 'The operations of one stream on one domain take effect in order.',
@@ -34,10 +34,10 @@ export const PIPELINE_MUTANTS: readonly Mutant[] = [
   {
     name: 'broken-stream-keeps-its-turns',
     area: 'lease',
-    file: 'src/server/pipeline/stream.ts',
+    file: 'src/server/api/pipeline/stream.ts',
     text: "      if (operation.phase === 'running') this.#ports.scheduler.freed();\n",
     replacement: '',
     rule: "The operations of a broken stream no longer count towards the node's limit on operations in flight.",
-    source: 'src/server/admission/scheduler.ts',
+    source: 'src/server/api/admission/scheduler.ts',
   },
 ];

@@ -6,7 +6,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'second-vote',
     area: 'raft',
-    file: 'src/raft/election.ts',
+    file: 'src/core/raft/election.ts',
     text: 'return vote === undefined || sameMember(vote, candidate);',
     replacement: 'return vote === undefined || candidate !== undefined;',
     rule: 'A member votes at most once in a term.',
@@ -15,7 +15,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'vote-before-durable',
     area: 'raft',
-    file: 'src/raft/election.ts',
+    file: 'src/core/raft/election.ts',
     text: 'sendWhenDurable(raft, { ...reply, granted: true });',
     replacement: 'send(raft, { ...reply, granted: true });',
     rule: 'A vote is sent only after it is durable.',
@@ -24,7 +24,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'campaign-before-durable',
     area: 'raft',
-    file: 'src/raft/election.ts',
+    file: 'src/core/raft/election.ts',
     text: `attempt, votes: new Map() };
   const last = lastPosition(raft.log);
   for (const { member } of otherVoters(raft)) {
@@ -39,7 +39,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'vote-reset-on-step-down',
     area: 'raft',
-    file: 'src/raft/role.ts',
+    file: 'src/core/raft/role.ts',
     text: `  if (raft.role.type === 'leader') {
     raft.timer.heardAt = undefined;`,
     replacement: `  if (raft.role.type !== 'follower') {
@@ -52,7 +52,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'log-compared-by-term-alone',
     area: 'raft',
-    file: 'src/raft/log.ts',
+    file: 'src/core/raft/log.ts',
     text: '(other.term === own.term && other.index >= own.index)',
     replacement: 'other.term === own.term',
     rule: 'If two logs end in the same term, the candidate needs a log that is at least as long.',
@@ -61,7 +61,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'log-compared-by-index-alone',
     area: 'raft',
-    file: 'src/raft/log.ts',
+    file: 'src/core/raft/log.ts',
     text: 'return other.term > own.term || (other.term === own.term && other.index >= own.index);',
     replacement: 'return other.index >= own.index;',
     rule: 'Logs are compared by the term of the last entry first, and only then by length.',
@@ -70,7 +70,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'half-is-a-majority',
     area: 'raft',
-    file: 'src/raft/quorum.ts',
+    file: 'src/core/raft/quorum.ts',
     text: 'values[Math.floor(values.length / 2)]',
     replacement: 'values[Math.floor((values.length - 1) / 2)]',
     rule: 'Half of an even number of voters is not a majority.',
@@ -79,7 +79,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'one-timeout-for-all',
     area: 'raft',
-    file: 'src/raft/role.ts',
+    file: 'src/core/raft/role.ts',
     text: 'return nextInt(random, options.electionMinTicks, options.electionMaxTicks);',
     replacement: 'return nextInt(random, options.electionMinTicks, options.electionMinTicks);',
     rule: 'The election timeout is drawn at random for each attempt.',
@@ -88,7 +88,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'refusal-moves-nobody',
     area: 'raft',
-    file: 'src/raft/election.ts',
+    file: 'src/core/raft/election.ts',
     text: 'if (!message.granted && message.term > raft.hard.term) {',
     replacement: 'if (!message.granted && message.term < 0) {',
     rule: 'A pre-candidate adopts the higher term of a pre-vote rejection.',
@@ -97,7 +97,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'no-check-quorum',
     area: 'raft',
-    file: 'src/raft/leader.ts',
+    file: 'src/core/raft/leader.ts',
     text: 'raft.ticks - heard >= quorumTimeouts * electionMinTicks',
     replacement: 'raft.ticks - heard < 0 * quorumTimeouts * electionMinTicks',
     rule: 'A leader that has not heard from a quorum for an election timeout steps down.',
@@ -106,7 +106,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'no-stickiness',
     area: 'raft',
-    file: 'src/raft/role.ts',
+    file: 'src/core/raft/role.ts',
     text: 'return heardAt !== undefined && raft.ticks - heardAt < raft.options.electionMinTicks;',
     replacement: 'return heardAt !== undefined && raft.ticks - heardAt < 0;',
     rule: 'A member that has recently heard from a leader does not vote for another candidate.',
@@ -116,7 +116,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'leader-of-the-past-obeyed',
     area: 'raft',
-    file: 'src/raft/receive.ts',
+    file: 'src/core/raft/receive.ts',
     text: `if (message.term < raft.hard.term) {
         replyToStaleLeader`,
     replacement: `if (message.term < 0) {
@@ -127,7 +127,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'reply-of-the-past-counted',
     area: 'raft',
-    file: 'src/raft/receive.ts',
+    file: 'src/core/raft/receive.ts',
     text: 'if (message.term < raft.hard.term) return;',
     replacement: '',
     rule: 'A response from an older term is ignored.',
@@ -136,7 +136,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'reply-of-a-higher-term-ignored',
     area: 'raft',
-    file: 'src/raft/receive.ts',
+    file: 'src/core/raft/receive.ts',
     text: 'if (message.term > raft.hard.term) becomeFollower(raft, message.term, undefined);\n  const { role }',
     replacement: 'const { role }',
     rule: 'A response with a higher term makes the member a follower.',
@@ -145,7 +145,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'no-noop',
     area: 'raft',
-    file: 'src/raft/leader.ts',
+    file: 'src/core/raft/leader.ts',
     text: `  appendOwn(raft, leader, { kind: 'noop', payload: EMPTY });
 `,
     replacement: `  if (EMPTY.length > 0) appendOwn(raft, leader, { kind: 'noop', payload: EMPTY });
@@ -157,7 +157,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'previous-term-unchecked',
     area: 'raft',
-    file: 'src/raft/follower.ts',
+    file: 'src/core/raft/follower.ts',
     text: 'termAt(log, prev.index) === prev.term) return undefined;',
     replacement: 'termAt(log, prev.index) !== undefined) return undefined;',
     rule: 'A follower accepts entries only if the previous entry matches in index and term.',
@@ -166,7 +166,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'cut-on-every-append',
     area: 'raft',
-    file: 'src/raft/follower.ts',
+    file: 'src/core/raft/follower.ts',
     text: 'const first = firstUnknown(raft.log, prev, entries);',
     replacement: 'const first = firstUnknown(raft.log, prev, []);',
     rule: 'A follower truncates its log only if an entry conflicts.',
@@ -176,7 +176,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'commit-beyond-proof',
     area: 'raft',
-    file: 'src/raft/follower.ts',
+    file: 'src/core/raft/follower.ts',
     text: 'raiseCommit(raft, Math.min(message.commit, matched));',
     replacement: 'raiseCommit(raft, Math.min(message.commit, lastIndexOf(raft.log)));',
     rule: 'A follower commits only up to the last index that the append showed to match.',
@@ -185,7 +185,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'heartbeat-commits-beyond-match',
     area: 'raft',
-    file: 'src/raft/read-index.ts',
+    file: 'src/core/raft/read-index.ts',
     text: 'const commit = Math.min(match, raft.commit);',
     replacement: 'const commit = Math.max(Math.min(match, 0), raft.commit);',
     rule: 'The commit index in a heartbeat never exceeds the match index of the follower.',
@@ -194,7 +194,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'proof-is-the-end-of-the-log',
     area: 'raft',
-    file: 'src/raft/follower.ts',
+    file: 'src/core/raft/follower.ts',
     text: "{ type: 'matched', index: matched }",
     replacement: "{ type: 'matched', index: lastIndexOf(raft.log) }",
     rule: 'An append response reports the last index that the append showed to match, not the end of the log.',
@@ -204,7 +204,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     // See also CCF#5325.
     name: 'hint-is-a-match',
     area: 'raft',
-    file: 'src/raft/replication.ts',
+    file: 'src/core/raft/replication.ts',
     text: 'const lower = Math.max(peer.match + 1,',
     replacement: 'raiseMatch(peer, agreed);\n  const lower = Math.max(peer.match + 1,',
     rule: 'The conflict hint in a rejection never raises the match index.',
@@ -213,7 +213,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'match-may-fall',
     area: 'raft',
-    file: 'src/raft/progress.ts',
+    file: 'src/core/raft/progress.ts',
     text: 'peer.match = Math.max(peer.match, index);',
     replacement: 'peer.match = index;',
     rule: 'The match index of a follower never decreases within a term.',
@@ -222,7 +222,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'old-term-committed-by-counting',
     area: 'raft',
-    file: 'src/raft/commit.ts',
+    file: 'src/core/raft/commit.ts',
     text: 'if (index > raft.commit && termAt(raft.log, index) === raft.hard.term) raiseCommit',
     replacement: 'if (index > raft.commit && termAt(raft.log, index) !== undefined) raiseCommit',
     rule: 'A leader commits only entries of its own term by counting replicas.',
@@ -231,7 +231,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'lost-append-not-repeated',
     area: 'raft',
-    file: 'src/raft/replication.ts',
+    file: 'src/core/raft/replication.ts',
     text: 'if (raft.ticks - flow.sentAt >= heartbeatTicks) peer.flow',
     replacement: 'if (raft.ticks - flow.sentAt < 0) peer.flow',
     rule: 'A lost append is sent again once the follower responds.',
@@ -240,7 +240,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'bytes-not-charged',
     area: 'raft',
-    file: 'src/raft/leader.ts',
+    file: 'src/core/raft/leader.ts',
     text: `  leader.uncommittedBytes += entry.payload.length;
 `,
     replacement: '',
@@ -250,7 +250,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'handover-never-given-up',
     area: 'raft',
-    file: 'src/raft/transfer.ts',
+    file: 'src/core/raft/transfer.ts',
     text: 'if (leader.transfer === undefined || raft.ticks < leader.transfer.deadline) return;',
     replacement: 'if (leader.transfer === undefined || raft.ticks >= 0) return;',
     rule: 'A leader abandons an unfinished leadership transfer after an election timeout and serves again.',
@@ -260,7 +260,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'append-answered-before-durable',
     area: 'raft',
-    file: 'src/raft/follower.ts',
+    file: 'src/core/raft/follower.ts',
     text: "sendWhenDurable(raft, appendReply(raft, message, { type: 'matched', index: matched }));",
     replacement:
       "emit(raft, { type: 'send', message: appendReply(raft, message, { type: 'matched', index: matched }) });",
@@ -271,7 +271,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'leader-counts-unwritten',
     area: 'raft',
-    file: 'src/raft/commit.ts',
+    file: 'src/core/raft/commit.ts',
     text: 'voter === raft.key ? raft.persistence.stable :',
     replacement: 'voter === raft.key ? lastIndexOf(raft.log) :',
     rule: 'A leader counts itself towards a quorum only for entries that are durable on its own disk.',
@@ -280,7 +280,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'reply-leaves-with-the-write-before',
     area: 'raft',
-    file: 'src/raft/persist.ts',
+    file: 'src/core/raft/persist.ts',
     text: 'const needs = hasPendingChanges(raft) ? persistence.seq + 1 : persistence.inFlight?.seq;',
     replacement:
       'const needs = persistence.inFlight?.seq ?? (hasPendingChanges(raft) ? persistence.seq + 1 : undefined);',
@@ -290,7 +290,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'stable-survives-cut',
     area: 'raft',
-    file: 'src/raft/persist.ts',
+    file: 'src/core/raft/persist.ts',
     text: '  persistence.stable = Math.min(persistence.stable, from - 1);\n',
     replacement: '',
     rule: 'Truncating the log lowers the durable index to below the truncation point.',
@@ -299,7 +299,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'write-under-way-survives-cut',
     area: 'raft',
-    file: 'src/raft/persist.ts',
+    file: 'src/core/raft/persist.ts',
     text: `  if (persistence.inFlight !== undefined) persistence.inFlight.end = Math.min(persistence.inFlight.end, from - 1);
 `,
     replacement: '',
@@ -309,7 +309,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'write-under-way-survives-install',
     area: 'raft',
-    file: 'src/raft/persist.ts',
+    file: 'src/core/raft/persist.ts',
     text: `  if (persistence.inFlight !== undefined) persistence.inFlight.end = Math.min(persistence.inFlight.end, before);
 `,
     replacement: '',
@@ -319,7 +319,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'held-replies-of-older-terms',
     area: 'raft',
-    file: 'src/raft/persist.ts',
+    file: 'src/core/raft/persist.ts',
     text: 'released.filter((each) => each.term === raft.hard.term).map(',
     replacement: 'released.map(',
     rule: 'A response that waited for the disk is dropped if the term has changed in the meantime.',
@@ -329,7 +329,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'snapshot-cuts-a-longer-log',
     area: 'raft',
-    file: 'src/raft/follower.ts',
+    file: 'src/core/raft/follower.ts',
     text: 'if (meta.index <= raft.commit || termAt(raft.log, meta.index) === meta.term) {',
     replacement: 'if (meta.index <= raft.commit) {',
     rule: 'A snapshot does not replace a log that already contains its last entry.',
@@ -338,7 +338,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'old-snapshot-installed',
     area: 'raft',
-    file: 'src/raft/follower.ts',
+    file: 'src/core/raft/follower.ts',
     text: 'if (meta.index <= raft.commit || termAt(raft.log, meta.index) === meta.term) {',
     replacement: 'if (termAt(raft.log, meta.index) === meta.term) {',
     rule: 'A snapshot at or below the commit index is not installed.',
@@ -347,13 +347,13 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'snapshot-during-install',
     area: 'raft',
-    file: 'src/raft/follower.ts',
+    file: 'src/core/raft/follower.ts',
     text: 'if (meta.index > raft.commit && isInstalling(raft)) {',
     replacement: 'if (meta.index < 0 && isInstalling(raft)) {',
     // The replica also rejects chunks during an install, so no transfer can complete. Either check enforces the rule.
     also: [
       {
-        file: 'src/replica/snapshot/transfer.ts',
+        file: 'src/core/replica/snapshot/transfer.ts',
         text: '  if (isInstalling(context.raft)) {\n',
         replacement: '  if (term < 0 && isInstalling(context.raft)) {\n',
       },
@@ -364,7 +364,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'failed-snapshot-not-repeated',
     area: 'raft',
-    file: 'src/raft/replication.ts',
+    file: 'src/core/raft/replication.ts',
     text: '  else becomeProbe(peer, peer.match + 1, raft.ticks, true);\n}',
     replacement: '}',
     rule: 'A snapshot is sent again if its transfer failed.',
@@ -373,7 +373,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'sleep-through-heartbeat',
     area: 'raft',
-    file: 'src/raft/idle.ts',
+    file: 'src/core/raft/idle.ts',
     text: 'Math.min(untilHeartbeat, untilStepDown) - 1',
     replacement: 'Math.min(untilHeartbeat + 1, untilStepDown) - 1',
     rule: 'An idle leader wakes up for its next heartbeat.',
@@ -383,7 +383,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'sleep-through-lease-timer',
     area: 'lease',
-    file: 'src/replica/expiry/tick.ts',
+    file: 'src/core/replica/expiry/tick.ts',
     text: 'clock.queue.first?.queuedAt ?? Infinity',
     replacement: 'Infinity',
     rule: 'An idle leader wakes up when a lease is due.',
@@ -393,7 +393,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'appends-deferred-beyond-a-tick',
     area: 'raft',
-    file: 'src/raft/deferral.ts',
+    file: 'src/core/raft/deferral.ts',
     text: 'peer.deferred = false;',
     replacement: 'peer.deferred &&= raft.ticks % 2 === 0;',
     rule: 'Every follower gets its entries at the next tick.',
@@ -403,7 +403,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'majority-deferred',
     area: 'raft',
-    file: 'src/raft/deferral.ts',
+    file: 'src/core/raft/deferral.ts',
     text: 'peer.match < raft.commit &&',
     replacement: 'peer.match <= raft.commit &&',
     rule: 'A majority gets new entries at once.',
@@ -413,7 +413,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'elections-never-back-off',
     area: 'raft',
-    file: 'src/raft/election.ts',
+    file: 'src/core/raft/election.ts',
     text: 'timer.timeout * backoff(raft)',
     replacement: 'timer.timeout * Math.min(1, backoff(raft))',
     rule: 'The election timeout grows with each failed term, so that slow disks elect a leader.',
@@ -423,7 +423,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'stall-limit-never-backs-off',
     area: 'raft',
-    file: 'src/replica/health/stall.ts',
+    file: 'src/core/replica/health/stall.ts',
     text: 'options.electionMaxMs * backoff(raft)',
     replacement: 'options.electionMaxMs * Math.min(1, backoff(raft))',
     rule: 'While elections back off, a slow write does not end a campaign.',

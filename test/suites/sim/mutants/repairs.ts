@@ -1,12 +1,12 @@
 import type { Mutant } from './mutant.js';
 
-const PEERS = 'src/replica/repair/peers.ts';
-const STEP_ASIDE = 'src/replica/repair/step-aside.ts';
-const OWN_DISK = 'src/replica/repair/own-disk.ts';
-const REPLACE = 'src/storage/replace.ts';
-const REWRITE = 'src/storage/rewrite.ts';
-const RETRY = 'src/node/directory-retry.ts';
-const BOOTSTRAP = 'src/bootstrap/machine.ts';
+const PEERS = 'src/core/replica/repair/peers.ts';
+const STEP_ASIDE = 'src/core/replica/repair/step-aside.ts';
+const OWN_DISK = 'src/core/replica/repair/own-disk.ts';
+const REPLACE = 'src/server/storage/replace.ts';
+const REWRITE = 'src/server/storage/rewrite.ts';
+const RETRY = 'src/server/node/directory-retry.ts';
+const BOOTSTRAP = 'src/core/bootstrap/machine.ts';
 const REPAIR = { area: 'storage', source: 'docs/internals/repair.md' } as const;
 
 /** Mutants of the rules by which a node finds damage and repairs itself. */
@@ -14,7 +14,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   {
     ...REPAIR,
     name: 'scrub-skips-table',
-    file: 'src/storage/scrub.ts',
+    file: 'src/server/storage/scrub.ts',
     text: 'await checkTable();',
     replacement: 'if (count < 0) await checkTable();',
     rule: 'A running node rereads its state table.',
@@ -23,7 +23,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   {
     ...REPAIR,
     name: 'scrub-misses-lost-writes',
-    file: 'src/storage/leveldb/reread.ts',
+    file: 'src/server/storage/leveldb/reread.ts',
     text: 'if (last < syncedWrite)',
     replacement: 'if (last < -syncedWrite)',
     rule: 'A scrub finds a write-ahead log that is zeroed or cut off.',
@@ -32,7 +32,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   {
     ...REPAIR,
     name: 'scrub-skips-identity',
-    file: 'src/storage/scrub.ts',
+    file: 'src/server/storage/scrub.ts',
     text: 'if (!isDeepStrictEqual(decodeIdentity(await reread(IDENTITY_FILE))',
     replacement: 'if (disk.write < 0 && !isDeepStrictEqual(decodeIdentity(await reread(IDENTITY_FILE))',
     rule: 'A running node rereads IDENTITY.',
@@ -68,7 +68,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   {
     ...REPAIR,
     name: 'half-switched-database-refused',
-    file: 'src/storage/directory.ts',
+    file: 'src/server/storage/directory.ts',
     text: 'return isBetweenRenames ? NEW_DATABASE : DATABASE;',
     replacement: 'return isBetweenRenames ? DATABASE : DATABASE;',
     rule: 'A start finishes the switch of a rewrite.',
@@ -139,7 +139,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   {
     ...REPAIR,
     name: 'caller-takes-a-place',
-    file: 'src/transport/transport.ts',
+    file: 'src/server/transport/transport.ts',
     text: 'onForm: options.onForm,',
     replacement: `onForm: (request) => {
         const { node } = request.hello;
@@ -188,7 +188,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   {
     ...REPAIR,
     name: 'every-retirement-repaired',
-    file: 'src/storage/retired.ts',
+    file: 'src/server/storage/retired.ts',
     text: 'isRepairCause(cause) ? { cause, detail } : undefined;',
     replacement: "isRepairCause(cause) ? { cause, detail } : { cause: 'damaged' as const, detail };",
     rule: 'A member that was replaced at another address, or has the only copy of committed entries, does not repair itself.',
@@ -261,7 +261,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   {
     ...REPAIR,
     name: 'outage-is-damage',
-    file: 'src/storage/scrub.ts',
+    file: 'src/server/storage/scrub.ts',
     text: 'if (!isUnreadable(error)) throw error;',
     replacement: 'if (!isUnreadable(error) || disk.write > 0) throw error;',
     rule: 'A running node does not take an outage of its disk for damage.',
@@ -306,7 +306,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   {
     ...REPAIR,
     name: 'predecessor-not-taken-over',
-    file: 'src/storage/predecessor.ts',
+    file: 'src/server/storage/predecessor.ts',
     text: 'return !isListed && voters',
     replacement: 'return isListed && voters',
     rule: 'A running member takes over the volume of the member that it has replaced.',
@@ -315,7 +315,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   {
     ...REPAIR,
     name: 'foreign-volume-taken-over',
-    file: 'src/storage/predecessor.ts',
+    file: 'src/server/storage/predecessor.ts',
     text: 'if (!isPredecessor(found, identity, committed))',
     replacement: "if (!isPredecessor(found, identity, committed) && path === '')",
     rule: 'A rewrite leaves the directory of any other member as it is.',
@@ -324,7 +324,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   {
     ...REPAIR,
     name: 'replaced-volume-needs-operator',
-    file: 'src/node/replacement-watch.ts',
+    file: 'src/server/node/replacement-watch.ts',
     text: 'if (addressIn(reported) !== addressIn(listedMembers(context)))',
     replacement: 'if (addressIn(reported) === addressIn(listedMembers(context)))',
     rule: 'A member that was replaced at its own address asks for a repair.',
@@ -341,7 +341,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   {
     ...REPAIR,
     name: 'deleted-identity-stays-deleted',
-    file: 'src/storage/predecessor.ts',
+    file: 'src/server/storage/predecessor.ts',
     text: 'await replaceFile(ports.files,',
     replacement: 'if (found !== undefined) await replaceFile(ports.files,',
     rule: 'A rewrite creates IDENTITY again.',

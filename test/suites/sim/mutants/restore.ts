@@ -7,7 +7,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'restore-without-a-freeze',
     area: 'forming',
-    file: 'src/bootstrap/agreement.ts',
+    file: 'src/core/bootstrap/agreement.ts',
     text: 'Math.max(options.freezeMs, restored?.freezeMs ?? 0)',
     replacement: 'options.freezeMs',
     rule: "A restored cluster grants nothing until the old cluster's holders have passed their deadlines.",
@@ -16,7 +16,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'restore-behind-the-backup',
     area: 'forming',
-    file: 'src/bootstrap/agreement.ts',
+    file: 'src/core/bootstrap/agreement.ts',
     text: 'baseOf(clock, floor, restored)',
     replacement: 'baseOf(clock, undefined, undefined)',
     rule: "The base of a restore is above the floor and the backup's revision.",
@@ -26,7 +26,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'floor-without-a-margin',
     area: 'forming',
-    file: 'src/bootstrap/base.ts',
+    file: 'src/core/bootstrap/base.ts',
     text: '(Math.ceil(aheadUs / RECOVERY_MARGIN_US) + 1) * RECOVERY_MARGIN_US',
     replacement: 'aheadUs + 1',
     rule: 'The base exceeds a floor by a margin, because the highest fence is not the highest granted token.',
@@ -36,7 +36,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'reachable-floor-rejected',
     area: 'forming',
-    file: 'src/bootstrap/base.ts',
+    file: 'src/core/bootstrap/base.ts',
     text: 'clockUs + MAX_FLOOR_AHEAD_US,',
     replacement: 'clockUs + MAX_FLOOR_AHEAD_US / 2,',
     rule: 'Every revision that a cluster can reach is a valid floor.',
@@ -45,7 +45,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'old-cluster-not-asked',
     area: 'forming',
-    file: 'src/bootstrap/machine.ts',
+    file: 'src/core/bootstrap/machine.ts',
     text: '.formerMembers',
     replacement: '.formerMembers.slice(0, 0)',
     rule: 'A restored cluster does not start while a member from the backup responds.',
@@ -55,7 +55,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'bootstrap-without-operator',
     area: 'forming',
-    file: 'src/bootstrap/machine.ts',
+    file: 'src/core/bootstrap/machine.ts',
     text: 'isPermitted: options.form,',
     replacement: 'isPermitted: true,',
     rule: 'Members that have lost their disks start no cluster without an operator.',
@@ -65,7 +65,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'dialling-member-ignored',
     area: 'forming',
-    file: 'src/bootstrap/machine.ts',
+    file: 'src/core/bootstrap/machine.ts',
     text: 'hasListened(machine) && machine.caller === undefined &&',
     replacement: 'hasListened(machine) &&',
     rule: 'An empty node does not bootstrap once a member of a running cluster has dialled it.',
@@ -75,7 +75,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'bootstrap-without-listening',
     area: 'forming',
-    file: 'src/bootstrap/machine.ts',
+    file: 'src/core/bootstrap/machine.ts',
     text: 'time.nowMs - startedAt >= formDelayMs',
     replacement: 'time.nowMs - startedAt >= 0 * formDelayMs',
     rule: 'An empty node listens for the members of a running cluster before it bootstraps.',
@@ -85,11 +85,11 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'copied-member-stays',
     area: 'raft',
-    file: 'src/raft/follower.ts',
+    file: 'src/core/raft/follower.ts',
     text: 'checkAcknowledged(raft, message);\n  raiseCommit(raft, message.commit);',
     replacement:
       'if (message.commit <= lastIndexOf(raft.log)) {\n checkAcknowledged(raft, message);\n raiseCommit(raft, message.commit);\n}',
-    also: [{ file: 'src/monitoring/readiness.ts', text: '!raft.matched &&', replacement: 'lag < 0 &&' }],
+    also: [{ file: 'src/server/monitoring/readiness.ts', text: '!raft.matched &&', replacement: 'lag < 0 &&' }],
     rule: 'A member that has lost acknowledged entries leaves the cluster.',
     source: 'docs/operations/rollback.md',
     code: 'STUCK',
@@ -97,7 +97,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'different-backups-accepted',
     area: 'forming',
-    file: 'src/storage/format/restore.ts',
+    file: 'src/server/storage/format/restore.ts',
     text: '.update(stateFields(state).seal())',
     replacement: '.update(state.cluster)',
     rule: 'All initial members start from the same restored state.',
@@ -106,7 +106,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'restored-state-at-the-empty-index',
     area: 'forming',
-    file: 'src/storage/first-state.ts',
+    file: 'src/server/storage/first-state.ts',
     text: '{ index: genesis.numbering.start + 1, term: genesis.startTerm + 1 }',
     replacement: '{ index: genesis.numbering.start, term: genesis.startTerm }',
     rule: 'A restored state counts as a compacted entry, so a member that is added later gets it as a snapshot.',
@@ -115,7 +115,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'restore-drops-minimum-holds',
     area: 'forming',
-    file: 'src/storage/backup/carry-over.ts',
+    file: 'src/server/storage/backup/carry-over.ts',
     text: 'if (ms <= 0) return;',
     replacement: 'if (ms <= minHoldMs) return;',
     rule: "A restore closes a domain for the rest of its lease's minimum hold.",
@@ -125,7 +125,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'successor-ignored',
     area: 'forming',
-    file: 'src/bootstrap/machine.ts',
+    file: 'src/core/bootstrap/machine.ts',
     text: 'else checkSuccessor(machine);',
     replacement: 'else if (machine.peers.length < 0) checkSuccessor(machine);',
     rule: "A member that finds its cluster's successor at a member's address retires.",
@@ -135,7 +135,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'predecessor-taken-for-a-successor',
     area: 'forming',
-    file: 'src/bootstrap/successor.ts',
+    file: 'src/core/bootstrap/successor.ts',
     text: 'other.numbering.base > own.numbering.base',
     replacement: 'other.numbering.base !== own.numbering.base',
     rule: 'Only an incarnation with a higher base is a successor.',
@@ -145,7 +145,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'replaced-node-not-reported',
     area: 'forming',
-    file: 'src/bootstrap/successor.ts',
+    file: 'src/core/bootstrap/successor.ts',
     text: "hello.incarnation !== '' &&",
     replacement: "hello.incarnation === '' &&",
     rule: 'A member raises an alarm about a node of another incarnation that takes it for its peer.',

@@ -7,7 +7,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'advance-ignores-the-clock',
     area: 'lease',
-    file: 'src/replica/revisions/advance.ts',
+    file: 'src/core/replica/revisions/advance.ts',
     text: 'revisionAtTime(context.genesis, unixMs)',
     replacement: 'revisionAtTime(context.genesis, unixMs * 0)',
     rule: 'A new leader moves the revision to the wall clock, so that its tokens exceed those that a rollback erased.',
@@ -17,7 +17,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'lead-not-kept',
     area: 'forming',
-    file: 'src/bootstrap/agreement.ts',
+    file: 'src/core/bootstrap/agreement.ts',
     text: '(base > clock && { leadUs',
     replacement: '(base < clock && { leadUs',
     rule: 'A cluster whose base is ahead of the clock keeps that lead at every election.',
@@ -27,12 +27,12 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'grant-before-the-advance',
     area: 'lease',
-    file: 'src/replica/leader/propose.ts',
+    file: 'src/core/replica/leader/propose.ts',
     text: "if (grantsBlocked(leadership.revisions)) return { type: 'rejected'",
     replacement: "if (leadership.term < 0) return { type: 'rejected'",
     also: [
       {
-        file: 'src/replica/revisions/seen-revision.ts',
+        file: 'src/core/replica/revisions/seen-revision.ts',
         text: 'return seenRevision > lease.revision &&',
         replacement: 'return seenRevision < 0 && seenRevision > lease.revision &&',
       },
@@ -44,7 +44,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'advance-moves-backward',
     area: 'lease',
-    file: 'src/lease/advance.ts',
+    file: 'src/core/lease/advance.ts',
     text: 'if (to <= state.revision) return;',
     replacement: 'if (to <= state.numbering.base) return;',
     rule: 'An Advance never lowers the revision, whatever the clocks say.',
@@ -53,7 +53,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'advance-to-the-fastest-clock',
     area: 'lease',
-    file: 'src/replica/revisions/clocks.ts',
+    file: 'src/core/replica/revisions/clocks.ts',
     text: 'return { unixMs, reported:',
     replacement: 'return { unixMs: highest, reported:',
     rule: 'A minority of fast clocks cannot move the revision into the future.',
@@ -63,7 +63,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'corrected-clocks-ignored',
     area: 'lease',
-    file: 'src/replica/revisions/tick.ts',
+    file: 'src/core/replica/revisions/tick.ts',
     text: '> AGREEMENT_MS)',
     replacement: '> AGREEMENT_MS * Infinity)',
     rule: 'A leader appends another Advance when a majority of the clocks is ahead of its last one.',
@@ -73,7 +73,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'gap-not-in-the-snapshot',
     area: 'lease',
-    file: 'src/lease/state.ts',
+    file: 'src/core/lease/state.ts',
     text: '{ ...summary, clusterVersion, skipped,',
     replacement: '{ ...summary, clusterVersion, skipped: 0 * skipped,',
     rule: 'A snapshot records the skipped revisions, so a restarted member numbers its entries like the others.',
@@ -82,7 +82,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'token-below-the-seen-revision',
     area: 'lease',
-    file: 'src/replica/revisions/seen-revision.ts',
+    file: 'src/core/replica/revisions/seen-revision.ts',
     text: 'return seenRevision > lease.revision &&',
     replacement: 'return seenRevision < 0 && seenRevision > lease.revision &&',
     rule: 'A client gets no token at or below a revision that it has seen.',
@@ -92,12 +92,12 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'baseline-not-raised',
     area: 'lease',
-    file: 'src/replica/revisions/cluster-version.ts',
+    file: 'src/core/replica/revisions/cluster-version.ts',
     text: 'if (context.options.maxClusterVersion <= current) return false;',
     replacement: 'if (context.options.maxClusterVersion > 0) return false;',
     also: [
       {
-        file: 'src/replica/revisions/advance.ts',
+        file: 'src/core/replica/revisions/advance.ts',
         text: 'if (nextEntryVersion(context) < BASELINE_CLUSTER_VERSION) return false;',
         replacement: 'if (nextEntryVersion(context) < 0 * BASELINE_CLUSTER_VERSION) return false;',
       },
@@ -108,7 +108,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'no-checkpoint-before-a-transfer',
     area: 'lease',
-    file: 'src/replica/expiry/before-transfer.ts',
+    file: 'src/core/replica/expiry/before-transfer.ts',
     text: 'return timer.renewedAt <= readySince ||',
     replacement: 'return readySince < 0 ||',
     rule: 'A leader checkpoints the leases that it inherited and did not renew before it transfers leadership.',
@@ -118,7 +118,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'deadline-outlives-its-checkpoint',
     area: 'lease',
-    file: 'src/replica/expiry/tracking.ts',
+    file: 'src/core/replica/expiry/tracking.ts',
     text: "if (command?.type === 'clearCheckpoint') {",
     replacement: "if (command?.type === 'clearCheckpoint' && time.nowMs < 0) {",
     rule: "A ClearCheckpoint also ends the deadline that each member derived from the lease's Checkpoint.",
@@ -127,7 +127,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'deadline-outlives-its-lease',
     area: 'lease',
-    file: 'src/replica/expiry/tracking.ts',
+    file: 'src/core/replica/expiry/tracking.ts',
     text: 'for (const each of ended) deadlines',
     replacement: 'for (const each of ended.slice(0, 0)) deadlines',
     rule: "The next lease of a domain does not inherit the deadline of its predecessor's Checkpoint.",
@@ -136,7 +136,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
   {
     name: 'huge-jump-followed',
     area: 'lease',
-    file: 'src/replica/revisions/advance.ts',
+    file: 'src/core/replica/revisions/advance.ts',
     text: '!isHugeJump(context, leadership)',
     replacement: '!isHugeJump(context, leadership) || nowMs > 0',
     rule: 'Within its term, a leader does not follow a huge jump of the clocks.',

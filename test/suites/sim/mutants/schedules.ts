@@ -7,7 +7,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'expiry-completes-the-run',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: "failRun(state, lease, 'expired', command.atUnixMs);",
     replacement: 'completeRun(state, lease, command.atUnixMs);',
     rule: 'A run whose lease has expired is granted again.',
@@ -15,7 +15,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'failure-completes-the-run',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: 'if (command.succeeded) completeRun',
     replacement: 'if (command.succeeded || command.note !== undefined) completeRun',
     rule: 'Only a release that reports success completes a run.',
@@ -31,7 +31,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'missed-runs-are-dropped',
-    file: 'src/replica/schedules/plan.ts',
+    file: 'src/core/replica/schedules/plan.ts',
     text: 'terms.latestOnly ? latestRun',
     replacement: 'terms.everyMs > 0 ? latestRun',
     rule: 'Missed runs follow in order.',
@@ -39,7 +39,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'retry-delay-never-grows',
-    file: 'src/replica/schedules/plan.ts',
+    file: 'src/core/replica/schedules/plan.ts',
     text: '2 ** (failures - 1)',
     replacement: 'Math.min(1, failures)',
     rule: 'The delay after a failure grows.',
@@ -47,7 +47,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'outdated-run-stays-open',
-    file: 'src/replica/schedules/plan.ts',
+    file: 'src/core/replica/schedules/plan.ts',
     text: '(isOpen && !terms.latestOnly)',
     replacement: 'isOpen',
     rule: 'With latest_only, an open run gives way to a later one.',
@@ -55,7 +55,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'leader-clock-uncontradicted',
-    file: 'src/replica/revisions/clocks.ts',
+    file: 'src/core/replica/revisions/clocks.ts',
     text: 'isContradicted ? unixMs - behindMs : unixMs',
     replacement: 'isContradicted ? unixMs : unixMs',
     rule: 'A leader whose clock is ahead of the majority opens no run early.',
@@ -63,7 +63,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'slow-leader-clock-counts',
-    file: 'src/replica/revisions/clocks.ts',
+    file: 'src/core/replica/revisions/clocks.ts',
     text: 'if (aheadMs > CONTRADICTION_MS) return',
     replacement: 'if (aheadMs === Infinity) return',
     rule: 'A leader whose clock is behind the majority delays no run.',
@@ -71,7 +71,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'wrong-clocks-flood-the-job',
-    file: 'src/replica/schedules/plan.ts',
+    file: 'src/core/replica/schedules/plan.ts',
     text: 'if (isSuspended(schedule, due, unixMs)) return NO_STEP;',
     replacement: '',
     rule: 'A run that is a year overdue waits for an operator.',
@@ -79,7 +79,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'timers-ignore-a-clock-step',
-    file: 'src/replica/schedules/tick.ts',
+    file: 'src/core/replica/schedules/tick.ts',
     text: 'offsetMs - (schedules.offsetMs ?? Infinity)) > MAX_CLOCK_SHIFT_MS',
     replacement: 'offsetMs - (schedules.offsetMs ?? Infinity)) > 1e12 * MAX_CLOCK_SHIFT_MS',
     rule: 'A schedule continues when the clocks are corrected.',
@@ -87,7 +87,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'dead-voter-confirms-the-clock',
-    file: 'src/replica/revisions/clocks.ts',
+    file: 'src/core/replica/revisions/clocks.ts',
     text: 'RECENT_READING_MS) return -Infinity;',
     replacement: 'RECENT_READING_MS) return 0;',
     rule: 'A voter that is down does not confirm a fast clock.',
@@ -95,7 +95,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'change-between-two-runs',
-    file: 'src/replica/schedules/plan.ts',
+    file: 'src/core/replica/schedules/plan.ts',
     text: 'timer.keepsTermsUntil - context.time.nowMs',
     replacement: 'Math.min(0, timer.keepsTermsUntil)',
     rule: 'A schedule stays while a replica that names it queues again.',
@@ -103,7 +103,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'change-reaches-back',
-    file: 'src/replica/schedules/due-times.ts',
+    file: 'src/core/replica/schedules/due-times.ts',
     text: 'if (earlier === undefined || afterUnixMs >= earlier.untilUnixMs)',
     replacement: 'if (earlier === undefined || afterUnixMs >= 0)',
     rule: 'New terms apply only to later due times.',
@@ -111,7 +111,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'restore-drops-schedules',
-    file: 'src/storage/backup/carry-over.ts',
+    file: 'src/server/storage/backup/carry-over.ts',
     text: 'this.#counts.schedules++;\n        this.#kept.push(record);',
     replacement: 'this.#counts.schedules++;',
     rule: 'A restore keeps the schedules, with their missed runs.',
@@ -119,7 +119,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'opened-run-not-offered',
-    file: 'src/replica/schedules/tick.ts',
+    file: 'src/core/replica/schedules/tick.ts',
     text: 'offer(context, leadership, domain);',
     replacement: 'if (domain.length === 0) offer(context, leadership, domain);',
     rule: 'A run that opens between two polls of a replica is granted to the second one.',

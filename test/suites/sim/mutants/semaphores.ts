@@ -7,7 +7,7 @@ export const SEMAPHORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'held-semaphore-loses-slots',
     area: 'lease',
-    file: 'src/lease/change-semaphore.ts',
+    file: 'src/core/lease/change-semaphore.ts',
     text: 'const idle = before.taken === 0 && ',
     replacement: 'const idle = ',
     rule: 'Only a semaphore without leases and cool-downs loses slots.',
@@ -16,7 +16,7 @@ export const SEMAPHORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'growth-rejects-old-count',
     area: 'lease',
-    file: 'src/lease/slots.ts',
+    file: 'src/core/lease/slots.ts',
     text: 'return !accepts(semaphore.semaphore, slots);',
     replacement: 'return semaphore.semaphore.slots !== slots;',
     rule: 'After growth, an acquire may still name the earlier number of slots.',
@@ -26,7 +26,7 @@ export const SEMAPHORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'resized-semaphore-forgotten',
     area: 'lease',
-    file: 'src/lease/mutate.ts',
+    file: 'src/core/lease/mutate.ts',
     text: '  state.forgettable.remove(old);\n',
     replacement: '',
     rule: 'A semaphore that an operator has resized is never forgotten.',
@@ -36,7 +36,7 @@ export const SEMAPHORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'used-semaphore-forgotten',
     area: 'lease',
-    file: 'src/lease/slots.ts',
+    file: 'src/core/lease/slots.ts',
     text: 'return count === 0 && ',
     replacement: 'return count >= 0 && ',
     rule: 'A semaphore with a lease or a cool-down is not forgotten.',
@@ -45,7 +45,7 @@ export const SEMAPHORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'semaphore-forgotten-in-freeze',
     area: 'lease',
-    file: 'src/lease/semaphore-quota.ts',
+    file: 'src/core/lease/semaphore-quota.ts',
     text: '  if (state.grantsFrozen) return undefined;\n',
     replacement: '',
     rule: 'No semaphore is forgotten during a grant freeze.',
@@ -55,7 +55,7 @@ export const SEMAPHORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'oldest-semaphore-forgotten',
     area: 'lease',
-    file: 'src/lease/mutate.ts',
+    file: 'src/core/lease/mutate.ts',
     text: '{ ...table.semaphore, usedAt: state.revision }',
     replacement: 'table.semaphore',
     rule: 'The last use decides which semaphore is forgotten.',
@@ -65,7 +65,7 @@ export const SEMAPHORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'idle-order-lost-at-restart',
     area: 'lease',
-    file: 'src/lease/load.ts',
+    file: 'src/core/lease/load.ts',
     text: 'if (isIdle(state, table)) state.forgettable.markIdle(',
     replacement: 'if (isIdle(state, table)) state.forgettable.markInUse(',
     rule: 'A member that has loaded its records forgets the same semaphores as its peers.',

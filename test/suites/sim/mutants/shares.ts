@@ -7,37 +7,37 @@ export const SHARE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'writer-beside-readers',
-    file: 'src/lease/slots.ts',
+    file: 'src/core/lease/slots.ts',
     text: ' || shared.has(name);',
     replacement: ' || shared.size < 0;',
-    also: [{ file: 'src/lease/mutate.ts', text: ' ?? state.shared.get(domain)', replacement: '' }],
+    also: [{ file: 'src/core/lease/mutate.ts', text: ' ?? state.shared.get(domain)', replacement: '' }],
     rule: 'A name with a share is not free.',
     code: 'OVERLAP',
   },
   {
     ...COMMON,
     name: 'reader-beside-a-writer',
-    file: 'src/lease/shares.ts',
+    file: 'src/core/lease/shares.ts',
     text: 'firstFree(state, domain) === undefined ?',
     replacement: 'state.coolDowns.has(domain) ?',
-    also: [{ file: 'src/lease/shares.ts', text: 'state.leases.has(name) || ', replacement: '' }],
+    also: [{ file: 'src/core/lease/shares.ts', text: 'state.leases.has(name) || ', replacement: '' }],
     rule: 'A held name gets no share.',
     code: 'OVERLAP',
   },
   {
     ...COMMON,
     name: 'token-for-each-reader',
-    file: 'src/lease/grant-next.ts',
+    file: 'src/core/lease/grant-next.ts',
     text: 'state.shared.get(request.domain)?.token ?? ',
     replacement: '',
-    also: [{ file: 'src/lease/shares.ts', text: 'sharing.token !== token', replacement: 'sharing.token > token' }],
+    also: [{ file: 'src/core/lease/shares.ts', text: 'sharing.token !== token', replacement: 'sharing.token > token' }],
     rule: 'A reader that joins gets the token of the other readers.',
     code: 'OVERLAP',
   },
   {
     ...COMMON,
     name: 'readers-token-from-the-queue',
-    file: 'src/lease/grant-next.ts',
+    file: 'src/core/lease/grant-next.ts',
     text: '?.token ?? state.revision',
     replacement: "?.token ?? ('queuedAt' in request ? request.queuedAt : state.revision)",
     rule: "The readers' token is the revision of their first grant, which is above all earlier tokens.",
@@ -46,7 +46,7 @@ export const SHARE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'reader-overtakes-a-writer',
-    file: 'src/lease/shares.ts',
+    file: 'src/core/lease/shares.ts',
     text: 'if (ahead.shared !== true) return undefined;',
     replacement: '',
     rule: 'No reader joins other readers from behind a queued writer.',
@@ -55,7 +55,7 @@ export const SHARE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'shared-domain-not-offered',
-    file: 'src/replica/waiters/queue.ts',
+    file: 'src/core/replica/waiters/queue.ts',
     text: 'freeCount(context.lease, name) === 0',
     replacement: 'freeCount(context.lease, name) === 0 || context.lease.shared.has(name)',
     rule: "When the writer ahead of them leaves the queue, the leader proposes the readers' open calls.",
@@ -64,7 +64,7 @@ export const SHARE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'skip-list-ends-at-a-reader',
-    file: 'src/replica/waiters/skip.ts',
+    file: 'src/core/replica/waiters/skip.ts',
     text: 'if (!waiter.shared) left--;',
     replacement: 'left--;',
     rule: 'A skip list reaches past all readers.',
@@ -73,7 +73,7 @@ export const SHARE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'shared-domain-shown-as-free',
-    file: 'src/replica/reads/responses.ts',
+    file: 'src/core/replica/reads/responses.ts',
     text: ': asPresented(share)',
     replacement: ': lease && asPresented(share)',
     rule: 'Get and List show a shared domain as held.',
@@ -82,7 +82,7 @@ export const SHARE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'shared-domain-not-listed',
-    file: 'src/lease/mutate.ts',
+    file: 'src/core/lease/mutate.ts',
     text: 'state.names.add(nameOf(domain));',
     replacement: '',
     rule: 'List shows a shared domain beside its shares.',
@@ -91,7 +91,7 @@ export const SHARE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'readers-token-not-verified',
-    file: 'src/replica/reads/views.ts',
+    file: 'src/core/replica/reads/views.ts',
     text: 'share?.sharedToken === ref.token',
     replacement: 'share?.token === ref.token',
     rule: "Verify reports the readers' token as live, also after the first reader has left.",
@@ -100,7 +100,7 @@ export const SHARE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'shared-grant-not-watched',
-    file: 'src/replica/watch/changes.ts',
+    file: 'src/core/replica/watch/changes.ts',
     text: 'lease.sharedToken === lease.token',
     replacement: 'lease.sharedToken === ZERO_REVISION',
     rule: 'Watch reports the grant of a shared domain.',
@@ -109,7 +109,7 @@ export const SHARE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'watch-ends-with-any-share',
-    file: 'src/replica/watch/changes.ts',
+    file: 'src/core/replica/watch/changes.ts',
     text: 'if (next !== lease.sharedToken)',
     replacement: '',
     rule: 'Watch reports the end of a shared domain only after its last share.',
@@ -118,7 +118,7 @@ export const SHARE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'readers-token-releases-a-share',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: 'const lease = liveLease(state, command);',
     replacement:
       'const lease = holdersOf(state, command.domain).find(() => currentToken(state, command.domain) === command.token);',
@@ -128,7 +128,7 @@ export const SHARE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'readers-token-renews',
-    file: 'src/replica/leader/dispatch.ts',
+    file: 'src/core/replica/leader/dispatch.ts',
     text: 'renewedState(context.lease, ref, owner)',
     replacement: '(context.lease.shared.has(ref.domain) ? verifiedState : renewedState)(context.lease, ref, owner)',
     rule: 'Renew takes only a share.',
@@ -136,7 +136,7 @@ export const SHARE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'force-release-ends-one-share',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: 'of holdersOf(state, domain))',
     replacement: 'of holdersOf(state, domain).slice(0, 1))',
     rule: 'A force-release of a shared domain ends all its shares.',

@@ -6,7 +6,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'batch-not-synced',
     area: 'storage',
-    file: 'src/storage/disk-state.ts',
+    file: 'src/server/storage/disk-state.ts',
     text: '{ sync: true }',
     replacement: '{ sync: false }',
     rule: 'Every batch is synced before it is reported as written.',
@@ -16,13 +16,13 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'written-reported-early',
     area: 'storage',
-    file: 'src/storage/queue.ts',
+    file: 'src/server/storage/queue.ts',
     text: '    const unused = await performDataJob(this.#disk, job);\n',
     replacement:
       "    for (const seq of job.type === 'log' ? job.write.seqs.splice(0) : [])\n      this.#report((listener) => {\n        listener.written(seq);\n      });\n    const unused = await performDataJob(this.#disk, job);\n",
     also: [
       {
-        file: 'src/storage/write-log.ts',
+        file: 'src/server/storage/write-log.ts',
         text: 'export interface MergedWrite {\n  readonly seqs: readonly number[];',
         replacement: 'export interface MergedWrite {\n  readonly seqs: number[];',
       },
@@ -33,7 +33,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'hard-state-not-written',
     area: 'storage',
-    file: 'src/storage/write-log.ts',
+    file: 'src/server/storage/write-log.ts',
     text: 'await commit(disk, operations, write.hard);',
     replacement: 'await commit(disk, operations);',
     rule: 'The term and the vote are stored in the same batch as the log entries.',
@@ -43,7 +43,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'cut-not-synced',
     area: 'storage',
-    file: 'src/storage/write-table.ts',
+    file: 'src/server/storage/write-table.ts',
     text: '  await commit(disk, operations);\n}',
     replacement: '  await disk.database.batch(operations, { sync: false });\n}',
     rule: 'A snapshot is synced like a log write.',
@@ -52,7 +52,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'staged-chunk-not-synced',
     area: 'storage',
-    file: 'src/storage/write-table.ts',
+    file: 'src/server/storage/write-table.ts',
     text: `  await commit(disk, operations);
   return isFirstChunk`,
     replacement: `  await disk.database.batch(operations, { sync: false });
@@ -63,7 +63,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'failed-write-swallowed',
     area: 'storage',
-    file: 'src/storage/queue.ts',
+    file: 'src/server/storage/queue.ts',
     text: '        this.fail(error);\n',
     replacement: '        if (error === undefined) this.fail(error);\n',
     rule: 'A failed write ends the process, and nothing is written after it.',
@@ -72,7 +72,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'failed-write-reported-as-written',
     area: 'storage',
-    file: 'src/storage/disk-state.ts',
+    file: 'src/server/storage/disk-state.ts',
     text: '  await disk.database.batch([...operations, record], { sync: true });\n',
     replacement: '  await disk.database.batch([...operations, record], { sync: true }).catch(() => undefined);\n',
     rule: 'A failed write is never reported as written.',
@@ -82,7 +82,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'mark-not-lowered-before-cut',
     area: 'storage',
-    file: 'src/storage/write-log.ts',
+    file: 'src/server/storage/write-log.ts',
     text: `    await disk.mark.lower(markAt(disk, lastRetained));
     operations.push`,
     replacement: '    operations.push',
@@ -92,7 +92,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'mark-not-lowered-before-install',
     area: 'storage',
-    file: 'src/storage/write-log.ts',
+    file: 'src/server/storage/write-log.ts',
     text: `  await disk.mark.lower(markAt(disk, lastRetained));
   const { incarnation`,
     replacement: '  const { incarnation',
@@ -102,7 +102,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'mark-not-written',
     area: 'storage',
-    file: 'src/storage/disk-state.ts',
+    file: 'src/server/storage/disk-state.ts',
     text: '  await disk.mark.write(markAt(disk, disk.log.last));\n',
     replacement: '  if (write < 0) await disk.mark.write(markAt(disk, disk.log.last));\n',
     rule: 'The mark is updated after every synced write, so that a missing log tail is detected.',
@@ -111,7 +111,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'mark-written-before-the-batch',
     area: 'storage',
-    file: 'src/storage/disk-state.ts',
+    file: 'src/server/storage/disk-state.ts',
     text: '  await disk.database.batch([...operations, record], { sync: true });\n',
     replacement:
       '  await disk.mark.lower({ ...markAt(disk, disk.log.last), write });\n  await disk.database.batch([...operations, record], { sync: true });\n',
@@ -121,7 +121,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'mark-compares-index-only',
     area: 'storage',
-    file: 'src/storage/open.ts',
+    file: 'src/server/storage/open.ts',
     text: 'if (found.term !== mark.indexTerm || found.chain !== mark.chain) {',
     replacement: 'if (found.term < 0 || found.chain < 0) {',
     rule: 'At startup, the log must contain the exact entry that the mark names, not just reach its index.',
@@ -130,7 +130,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'hard-state-not-numbered',
     area: 'storage',
-    file: 'src/storage/open.ts',
+    file: 'src/server/storage/open.ts',
     text: 'if (hard.write < mark.write)',
     replacement: 'if (hard.write < 0)',
     rule: 'At startup, a hard state that is older than the mark is rejected.',
@@ -140,7 +140,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'dead-tails-read',
     area: 'storage',
-    file: 'src/storage/load-log.ts',
+    file: 'src/server/storage/load-log.ts',
     text: `    entries.length = first - compactionPoint.index - 1;
 `,
     replacement: '',
@@ -150,7 +150,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'cut-leaves-later-blocks',
     area: 'storage',
-    file: 'src/storage/write-log.ts',
+    file: 'src/server/storage/write-log.ts',
     text: `    operations.push(...disk.log.truncate(from).map(deleteBlock));
 `,
     replacement: `    disk.log.truncate(from);
@@ -161,7 +161,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'chain-not-checked',
     area: 'storage',
-    file: 'src/storage/load-log.ts',
+    file: 'src/server/storage/load-log.ts',
     text: 'if (previous.chain !== before)',
     replacement: 'if (previous.chain < 0)',
     rule: 'A block is accepted only if it follows the same entry as when it was written.',
@@ -170,7 +170,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'block-checksum-off',
     area: 'storage',
-    file: 'src/storage/format/log-block.ts',
+    file: 'src/server/storage/format/log-block.ts',
     text: 'if (at !== end || view.getUint32(end) !== crc32c(bytes.subarray(0, HEADER_BYTES), chain)) {',
     replacement: 'if (at !== end || view.getUint32(end) < 0) {',
     rule: 'A block with a wrong checksum is rejected.',
@@ -180,7 +180,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'table-sum-off',
     area: 'storage',
-    file: 'src/storage/table-reader.ts',
+    file: 'src/server/storage/table-reader.ts',
     text: 'if (count === meta.count && sameDigest(sum, meta.sum)) return;',
     replacement: 'if (count >= 0 && sameDigest(sum, sum)) return;',
     rule: 'A state table is accepted only if its record count and checksum match those of the last snapshot.',
@@ -189,7 +189,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'cut-in-two-batches',
     area: 'storage',
-    file: 'src/storage/write-table.ts',
+    file: 'src/server/storage/write-table.ts',
     text: `  const { incarnation, numbering } = disk.genesis;
   const { compactionPoint } = disk.log;
 `,
@@ -203,7 +203,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'cut-ahead-of-the-log',
     area: 'storage',
-    file: 'src/replica/snapshot/save.ts',
+    file: 'src/core/replica/snapshot/save.ts',
     text: ' && applied <= submittedIndex(raft);',
     replacement: ' && applied + submittedIndex(raft) >= 0;',
     rule: 'A snapshot is queued only after the log entries that it covers.',
@@ -212,7 +212,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'removed-lease-stays-in-the-table',
     area: 'storage',
-    file: 'src/lease/records.ts',
+    file: 'src/core/lease/records.ts',
     text: "else if (stored) remove.push({ type: 'domain', domain });",
     replacement: "else if (stored && domain.length === 0) remove.push({ type: 'domain', domain });",
     rule: 'A snapshot deletes the record of a domain that has become free.',
@@ -223,7 +223,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     // of the rule can be removed.
     name: 'cut-of-before-an-install',
     area: 'storage',
-    file: 'src/replica/apply.ts',
+    file: 'src/core/replica/apply.ts',
     text: `  resetSnapshotState(context, meta);
 `,
     replacement: '',
@@ -233,7 +233,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'rubbish-not-removed',
     area: 'storage',
-    file: 'src/storage/open.ts',
+    file: 'src/server/storage/open.ts',
     text: `    await withDirectoryErrors(location, () => removeObsoleteData(database, found));
 `,
     replacement: `    await withDirectoryErrors(location, () => (found.hard.write < 0 ? removeObsoleteData(database, found) : Promise.resolve()));
@@ -244,7 +244,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'staged-during-install',
     area: 'storage',
-    file: 'src/replica/snapshot/transfer.ts',
+    file: 'src/core/replica/snapshot/transfer.ts',
     text: '  if (isInstalling(context.raft)) {\n',
     replacement: '  if (term < 0 && isInstalling(context.raft)) {\n',
     rule: 'No chunk is staged while the install of a staged snapshot waits for the disk.',
@@ -253,7 +253,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'chunk-out-of-order-taken',
     area: 'storage',
-    file: 'src/replica/snapshot/transfer.ts',
+    file: 'src/core/replica/snapshot/transfer.ts',
     text: '    incoming.next !== sequence ||\n',
     replacement: '',
     rule: 'A snapshot chunk that arrives out of order aborts the transfer.',
@@ -262,7 +262,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'summary-not-in-the-snapshot',
     area: 'storage',
-    file: 'src/lease/load.ts',
+    file: 'src/core/lease/load.ts',
     text: 'requests: createRequests(forgotten),',
     replacement: 'requests: createRequests(0 as Revision),',
     rule: 'A snapshot includes the revision up to which request ids have been evicted.',

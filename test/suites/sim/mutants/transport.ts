@@ -5,7 +5,7 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
   {
     name: 'broken-link-not-redialled',
     area: 'raft',
-    file: 'src/transport/peer-link.ts',
+    file: 'src/server/transport/peer-link.ts',
     text: "{ type: 'backoff', failures: 1 }",
     replacement: "{ type: 'idle' }",
     rule: 'A stream that has ended is dialled again.',
@@ -14,7 +14,7 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
   {
     name: 'flushed-bytes-still-counted',
     area: 'raft',
-    file: 'src/transport/send-queue.ts',
+    file: 'src/server/transport/send-queue.ts',
     text: '        sink.unflushed -= frame.byteLength;\n',
     replacement: '',
     rule: 'A frame that the socket has accepted leaves the send window.',
@@ -23,7 +23,7 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
   {
     name: 'staged-chunk-does-not-resume',
     area: 'raft',
-    file: 'src/transport/snapshot-receiver.ts',
+    file: 'src/server/transport/snapshot-receiver.ts',
     text: '    this.#incoming.resume();\n',
     replacement: '',
     rule: 'The receiver of a snapshot reads the next chunk once the previous one is durable.',
@@ -32,7 +32,7 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
   {
     name: 'result-given-to-the-next-call',
     area: 'raft',
-    file: 'src/transport/peer.ts',
+    file: 'src/server/transport/peer.ts',
     text: 'this.#forwarded.returned(number);',
     replacement: 'this.#forwarded.returned(number + 1) ?? this.#forwarded.returned(number);',
     rule: 'The result of a forwarded call goes only to the attempt with its id.',
@@ -41,7 +41,7 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
   {
     name: 'other-incarnation-admitted',
     area: 'raft',
-    file: 'src/transport/handshake.ts',
+    file: 'src/server/transport/handshake.ts',
     text: 'other.incarnation !== self.incarnation',
     replacement: "self.incarnation === ''",
     rule: 'Nodes of different incarnations exchange no messages.',
@@ -51,7 +51,7 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
   {
     name: 'early-hello-not-reported',
     area: 'raft',
-    file: 'src/transport/peer-server.ts',
+    file: 'src/server/transport/peer-server.ts',
     text: 'isStranger && this.#identityProblem',
     replacement: 'isStranger && this.#closing && this.#identityProblem',
     rule: 'A node that has not joined learns from a dial that its cluster still runs.',
@@ -61,7 +61,7 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
   {
     name: 'no-reply-on-the-callers-stream',
     area: 'raft',
-    file: 'src/transport/transport.ts',
+    file: 'src/server/transport/transport.ts',
     text: 'if (caller === undefined) peer?.send(message);\n    else caller.sendReply(message);',
     replacement: 'if (caller === undefined || peer !== undefined) peer?.send(message);',
     rule: "A reply to a node that is not dialled uses that node's own control stream.",

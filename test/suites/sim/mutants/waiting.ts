@@ -6,7 +6,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'detached-not-passed-over',
     area: 'lease',
-    file: 'src/replica/waiters/skip.ts',
+    file: 'src/core/replica/waiters/skip.ts',
     text: 'if (isDisconnected(context, trackedWaiter)) disconnected.push(requestId);',
     replacement: 'if (isDisconnected(context, trackedWaiter) && left < 0) disconnected.push(requestId);',
     rule: 'A handoff skips the disconnected waiters ahead of the first connected one.',
@@ -16,7 +16,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'passed-over-loses-its-place',
     area: 'lease',
-    file: 'src/lease/grant-next.ts',
+    file: 'src/core/lease/grant-next.ts',
     text: `    grantWaiter(state, target, waiter, atUnixMs, effects);
   }`,
     replacement: `    const ahead = queue.filter(({ requestId, queuedAt }) => skipped.has(requestId) && queuedAt < waiter.queuedAt);
@@ -29,7 +29,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'released-domain-not-handed-over',
     area: 'lease',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: `    grantNext(state, nameOf(lease.domain), command, effects);
     return { type: 'released', released: true, ended: undefined };`,
     replacement: "    return { type: 'released', released: true, ended: undefined };",
@@ -41,7 +41,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'last-come-first-served',
     area: 'lease',
-    file: 'src/lease/queue.ts',
+    file: 'src/core/lease/queue.ts',
     text: 'return queue.find(({ requestId }) => !skipped.has(requestId));',
     replacement: 'return queue.toReversed().find(({ requestId }) => !skipped.has(requestId));',
     rule: 'Waiters are granted in the order in which they were queued.',
@@ -51,7 +51,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'later-waiter-offered-first',
     area: 'lease',
-    file: 'src/replica/waiters/queue.ts',
+    file: 'src/core/replica/waiters/queue.ts',
     text: `  for (const { requestId } of queue) {
     const trackedWaiter = tracked.get(requestId);
     if (trackedWaiter === undefined || trackedWaiter.ending`,
@@ -65,7 +65,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'free-domain-not-offered-to-a-call',
     area: 'lease',
-    file: 'src/replica/waiters/queue.ts',
+    file: 'src/core/replica/waiters/queue.ts',
     text: `  reschedule(context, leadership, trackedWaiter);
   offer(context, leadership, waiter.domain);
 `,
@@ -78,7 +78,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'freed-domain-not-offered-to-held-calls',
     area: 'lease',
-    file: 'src/replica/waiters/queue.ts',
+    file: 'src/core/replica/waiters/queue.ts',
     text: '  for (const { lease } of applied.ended) offer(context, leadership, nameOf(lease.domain));\n',
     replacement: '',
     rule: 'When an entry leaves a domain free, the leader proposes the open long polls for it.',
@@ -89,7 +89,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'grant-during-an-end-wait-kept',
     area: 'lease',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: `    if (found?.type !== 'live') continue;
     endLease(state, found.lease, 'left_queue', effects);`,
     replacement: `    if (found?.type !== 'live' || found.lease.ttlMs > 0) continue;
@@ -101,7 +101,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'granted-while-an-end-wait-is-open',
     area: 'lease',
-    file: 'src/replica/waiters/queue.ts',
+    file: 'src/core/replica/waiters/queue.ts',
     text: `  if (trackedWaiter.ending !== undefined) return;
 `,
     replacement: '',
@@ -111,7 +111,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'end-wait-although-called-for',
     area: 'lease',
-    file: 'src/replica/waiters/tick.ts',
+    file: 'src/core/replica/waiters/tick.ts',
     text: 'if (calls.size === 0 && time.nowMs - silentSince >= graceMs(context, waiter)) return true;',
     replacement: 'if (time.nowMs - silentSince >= graceMs(context, waiter)) return true;',
     rule: 'A waiter with an open long poll stays in the queue until its wait times out.',
@@ -121,7 +121,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'silent-waiter-kept',
     area: 'lease',
-    file: 'src/replica/waiters/tick.ts',
+    file: 'src/core/replica/waiters/tick.ts',
     text: 'if (calls.size === 0 && time.nowMs - silentSince >= graceMs(context, waiter)) return true;',
     replacement: 'if (calls.size < 0 && time.nowMs - silentSince >= graceMs(context, waiter)) return true;',
     rule: 'A waiter that has made no call for the grace period leaves the queue.',
@@ -131,7 +131,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'wait-never-over',
     area: 'lease',
-    file: 'src/replica/waiters/tick.ts',
+    file: 'src/core/replica/waiters/tick.ts',
     text: 'return time.nowMs >= waitUntil && (calls.size > 0 || seen);',
     replacement: 'return time.nowMs >= 2 * waitUntil && (calls.size > 0 || seen);',
     rule: 'The leader proposes an EndWait when wait_ms has elapsed.',
@@ -141,7 +141,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'wait-cut-short',
     area: 'lease',
-    file: 'src/replica/waiters/tracker.ts',
+    file: 'src/core/replica/waiters/tracker.ts',
     text: 'waitUntil: from + waitMs,',
     replacement: 'waitUntil: from + waitMs / 2,',
     rule: 'A wait lasts for wait_ms from the entry that queued it, or from the no-op of a new leader.',
@@ -151,7 +151,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'found-waiter-passed-over-at-once',
     area: 'lease',
-    file: 'src/replica/waiters/tracker.ts',
+    file: 'src/core/replica/waiters/tracker.ts',
     text: '> 0 || context.time.nowMs - silentSince >= graceMs(context, waiter);',
     replacement: '> 0 || context.time.nowMs >= silentSince;',
     rule: 'A new leader treats a waiter that has not called yet as connected until the grace period ends.',
@@ -161,7 +161,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'found-waiter-ended-at-once',
     area: 'lease',
-    file: 'src/replica/waiters/tracker.ts',
+    file: 'src/core/replica/waiters/tracker.ts',
     text: 'return createTracked(context, leadership, waiter, false, found.from);',
     replacement: 'return createTracked(context, leadership, waiter, true, found.from);',
     rule: 'A new leader proposes no EndWait for a waiter that has not called yet until the grace period ends.',
@@ -171,7 +171,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'held-for-ever',
     area: 'lease',
-    file: 'src/replica/waiters/tick.ts',
+    file: 'src/core/replica/waiters/tick.ts',
     text: 'if (request === offered || context.time.nowMs < pollEnd(context, trackedWaiter, request)) continue;',
     replacement:
       'if (request === offered || context.time.nowMs < 2 * pollEnd(context, trackedWaiter, request)) continue;',
@@ -182,7 +182,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'late-call-of-a-waiter-not-confirmed',
     area: 'lease',
-    file: 'src/replica/waiters/queue.ts',
+    file: 'src/core/replica/waiters/queue.ts',
     text: 'if (index > request.lastIndexAtArrival) respond();',
     replacement: 'if (index > 0) respond();',
     rule: "A waiter's call that arrived after the freeing entry was appended needs a ReadIndex round.",
@@ -192,7 +192,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'cool-down-skipped',
     area: 'lease',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: 'Math.max(lease.coolDownMs, holdLeftMs(lease, key))',
     replacement: 'holdLeftMs(lease, key)',
     rule: 'After an expiry, the domain stays closed for the cool-down that the lease requested.',
@@ -202,7 +202,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'cool-down-after-a-release',
     area: 'lease',
-    file: 'src/lease/release.ts',
+    file: 'src/core/lease/release.ts',
     text: `    endLease(state, lease, 'released', effects);
 `,
     replacement: `    endLease(state, lease, 'released', effects);
@@ -215,7 +215,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'cool-down-cut-short',
     area: 'lease',
-    file: 'src/replica/holds/cool-down.ts',
+    file: 'src/core/replica/holds/cool-down.ts',
     text: 'until: from + ms,',
     replacement: 'until: from + ms / 2,',
     rule: 'The leader waits for the full cool-down.',
@@ -225,7 +225,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'cool-downs-not-taken-over',
     area: 'lease',
-    file: 'src/replica/leadership.ts',
+    file: 'src/core/replica/leadership.ts',
     text: `  inheritCoolDowns(context, leadership);
 `,
     replacement: `  if (nowMs < 0) inheritCoolDowns(context, leadership);
@@ -237,7 +237,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'closed-domain-granted',
     area: 'lease',
-    file: 'src/lease/slots.ts',
+    file: 'src/core/lease/slots.ts',
     text: 'return isTaken(state, name) ? undefined : name;',
     replacement: 'return state.leases.has(name) || state.shared.has(name) ? undefined : name;',
     rule: 'A domain is not granted during its cool-down.',
@@ -247,7 +247,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'highest-slot-first',
     area: 'lease',
-    file: 'src/lease/slots.ts',
+    file: 'src/core/lease/slots.ts',
     text: 'return slotDomain(name, slots.taken.indexOf(false));',
     replacement: 'return slotDomain(name, slots.taken.lastIndexOf(false));',
     rule: 'A semaphore grants its lowest free slot.',
@@ -257,7 +257,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'slot-granted-twice',
     area: 'lease',
-    file: 'src/lease/mutate.ts',
+    file: 'src/core/lease/mutate.ts',
     text: ' else setTaken(state, domain, true);',
     replacement: '',
     rule: 'A semaphore slot has at most one live lease.',
@@ -266,7 +266,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'number-of-slots-changes',
     area: 'lease',
-    file: 'src/lease/slots.ts',
+    file: 'src/core/lease/slots.ts',
     text: 'if (semaphore !== undefined) return !accepts(semaphore.semaphore, slots);',
     replacement: 'if (semaphore !== undefined) return slots === 1;',
     rule: 'An acquire must name a number of slots that the semaphore has or had.',
@@ -276,7 +276,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'quota-not-given-back',
     area: 'lease',
-    file: 'src/lease/mutate.ts',
+    file: 'src/core/lease/mutate.ts',
     text: "  count(state, 'leases', lease, -1);\n",
     replacement: '',
     rule: 'A lease that has ended no longer counts against any quota.',
@@ -286,7 +286,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'waiters-not-in-a-cut',
     area: 'storage',
-    file: 'src/lease/records.ts',
+    file: 'src/core/lease/records.ts',
     text: "if (state.requests.open.get(waiter.requestId) === waiter) put.push({ type: 'waiter', queuedAt, waiter });",
     replacement: 'if (state.requests.open.get(waiter.requestId) === waiter) continue;',
     rule: 'A snapshot includes the waiters.',
@@ -295,7 +295,7 @@ export const WAITING_MUTANTS: readonly Mutant[] = [
   {
     name: 'order-of-waiters-lost',
     area: 'storage',
-    file: 'src/lease/load.ts',
+    file: 'src/core/lease/load.ts',
     text: 'waiters.sort(([left], [right]) => left - right);',
     replacement: 'waiters.sort(([left], [right]) => right - left);',
     rule: 'The order of a queue is restored from the position stored in each waiter record.',

@@ -5,7 +5,7 @@ export const WATCHING_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-resumed-behind-its-start',
     area: 'lease',
-    file: 'src/replica/watch/subscriptions.ts',
+    file: 'src/core/replica/watch/subscriptions.ts',
     text: 'const from = startRevision === ZERO_REVISION ? next(applied) : startRevision;',
     replacement: 'const from = startRevision === ZERO_REVISION ? next(applied) : next(startRevision);',
     rule: 'A watch starts at the requested revision.',
@@ -15,7 +15,7 @@ export const WATCHING_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-compacted-in-silence',
     area: 'lease',
-    file: 'src/replica/watch/delivery.ts',
+    file: 'src/core/replica/watch/delivery.ts',
     text: 'if (watcher.from < oldest) {',
     replacement: 'if (watcher.from < oldest && watcher.from < 0) {',
     rule: 'A watcher is told if events that it needs are no longer in the watch history.',
@@ -25,7 +25,7 @@ export const WATCHING_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-complete-ahead-of-what-was-sent',
     area: 'lease',
-    file: 'src/replica/watch/delivery.ts',
+    file: 'src/core/replica/watch/delivery.ts',
     text: 'const complete = watcher.behind ? ((watcher.from - 1) as Revision) : context.lease.revision;',
     replacement: 'const complete = context.lease.revision;',
     rule: 'The header of a watch message gives the revision up to which all events have been sent.',
@@ -35,7 +35,7 @@ export const WATCHING_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-goes-on-without-a-leader',
     area: 'lease',
-    file: 'src/replica/watch/tick.ts',
+    file: 'src/core/replica/watch/tick.ts',
     text: 'endWatchers(context, noLeader(context));',
     replacement: 'noLeader(context);',
     rule: 'A watch ends when its node has had no leader for an election timeout.',
@@ -45,7 +45,7 @@ export const WATCHING_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-told-of-another-prefix',
     area: 'lease',
-    file: 'src/replica/watch/delivery.ts',
+    file: 'src/core/replica/watch/delivery.ts',
     text: 'if (!ring.domainAt(position).startsWith(prefix)) continue;',
     replacement: 'if (prefix.length <= 1 && !ring.domainAt(position).startsWith(prefix)) continue;',
     rule: 'A watcher receives only the events of domains under its prefix.',
@@ -55,7 +55,7 @@ export const WATCHING_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-closed-and-kept',
     area: 'lease',
-    file: 'src/replica/watch/subscriptions.ts',
+    file: 'src/core/replica/watch/subscriptions.ts',
     text: 'if (watcher !== undefined) dropWatcher(watch, watcher);',
     replacement: 'if (watcher?.ready === true) dropWatcher(watch, watcher);',
     rule: 'A node drops a watcher when its stream closes, even if messages to it are in flight.',
@@ -65,7 +65,7 @@ export const WATCHING_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-closed-and-counted-on',
     area: 'lease',
-    file: 'src/replica/watch/subscriptions.ts',
+    file: 'src/core/replica/watch/subscriptions.ts',
     text: '  watch.streams.delete(id);\n',
     replacement: '  if (watcher !== undefined) watch.streams.delete(id);\n',
     rule: 'A watch stream counts against its quotas only until it is closed.',

@@ -1,9 +1,9 @@
 /** Test fixtures: a simulated network whose processes run only the transport, and record its events. */
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../../../src/base/ids.js';
 import { createRandom } from '../../../../src/base/random.js';
-import type { Member, Message } from '../../../../src/raft/types.js';
-import type { PeerPort } from '../../../../src/replica/ports.js';
-import type { Event } from '../../../../src/replica/types.js';
+import type { Member, Message } from '../../../../src/core/raft/types.js';
+import type { PeerPort } from '../../../../src/core/replica/ports.js';
+import type { Event } from '../../../../src/core/replica/types.js';
 import { Coverage } from '../coverage.js';
 import { Machine } from '../machine.js';
 import { openPeerPort } from '../peer-port.js';

@@ -2,8 +2,8 @@
 import { EventEmitter } from 'node:events';
 import { status } from '@grpc/grpc-js';
 import type { NodeId } from '../../../../src/base/ids.js';
-import { asBuffer, type IncomingKind } from '../../../../src/transport/channel.js';
-import type { ClientStream, ServerStream, Status } from '../../../../src/transport/platform.js';
+import { asBuffer, type IncomingKind } from '../../../../src/server/transport/channel.js';
+import type { ClientStream, ServerStream, Status } from '../../../../src/server/transport/platform.js';
 import { decodeFrame, numberFrame, partFrame } from '../../../../src/wire/peer/frames.js';
 import type { SimRuntime } from '../ports.js';
 import type { SimNetwork } from './network.js';

@@ -1,6 +1,6 @@
 /** Faults that leave a machine's link half working. They reach its connections to peers and to clients alike. */
 import type { NodeId } from '../../../../src/base/ids.js';
-import type { IncomingKind } from '../../../../src/transport/channel.js';
+import type { IncomingKind } from '../../../../src/server/transport/channel.js';
 import type { SimRuntime } from '../ports.js';
 import { chance } from '../random.js';
 

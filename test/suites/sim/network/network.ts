@@ -1,8 +1,8 @@
 import type { BootId, NodeId } from '../../../../src/base/ids.js';
-import type { Message } from '../../../../src/raft/types.js';
-import type { Event, Hello } from '../../../../src/replica/types.js';
-import type { IncomingKind } from '../../../../src/transport/channel.js';
-import type { PeerService } from '../../../../src/transport/platform.js';
+import type { Message } from '../../../../src/core/raft/types.js';
+import type { Event, Hello } from '../../../../src/core/replica/types.js';
+import type { IncomingKind } from '../../../../src/server/transport/channel.js';
+import type { PeerService } from '../../../../src/server/transport/platform.js';
 import type { SimRuntime } from '../ports.js';
 import { MessageFaults } from './message-faults.js';
 import type { NetworkParameters } from './parameters.js';

@@ -1,5 +1,5 @@
-import type { Platform } from '../../../../src/transport/platform.js';
-import { PROBE_TIMEOUT_MS } from '../../../../src/transport/probe.js';
+import type { Platform } from '../../../../src/server/transport/platform.js';
+import { PROBE_TIMEOUT_MS } from '../../../../src/server/transport/probe.js';
 import type { Machine } from '../machine.js';
 import { SimClientStream } from './grpc-streams.js';
 import type { SimNetwork } from './network.js';

@@ -1,6 +1,6 @@
 import type { BootId, NodeId } from '../../../../src/base/ids.js';
-import type { Event } from '../../../../src/replica/types.js';
-import type { PeerService } from '../../../../src/transport/platform.js';
+import type { Event } from '../../../../src/core/replica/types.js';
+import type { PeerService } from '../../../../src/server/transport/platform.js';
 import type { SimRuntime } from '../ports.js';
 
 /**

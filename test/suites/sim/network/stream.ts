@@ -1,8 +1,8 @@
 import { status } from '@grpc/grpc-js';
 import type { NodeId } from '../../../../src/base/ids.js';
 import type { Random } from '../../../../src/base/random.js';
-import type { IncomingKind } from '../../../../src/transport/channel.js';
-import type { Status } from '../../../../src/transport/platform.js';
+import type { IncomingKind } from '../../../../src/server/transport/channel.js';
+import type { Status } from '../../../../src/server/transport/platform.js';
 import { chance } from '../random.js';
 import type { SimProcess } from './process.js';
 import { type Delivery, Pipe, type Wire } from './wire.js';

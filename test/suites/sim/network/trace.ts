@@ -1,5 +1,5 @@
 /** Formats Raft messages for the trace, in the notation of the scenario files but with node ids as names. */
-import type { Entry, Message } from '../../../../src/raft/types.js';
+import type { Entry, Message } from '../../../../src/core/raft/types.js';
 import { KINDS, positionText } from '../../scenario/harness/text.js';
 
 /** Returns a line such as `n1>n2 AE t3 prev 4@2 [2 3] commit 4`. Entries are shown by their terms. */

@@ -1,6 +1,6 @@
 import { status } from '@grpc/grpc-js';
-import { asBuffer } from '../../../../src/transport/channel.js';
-import type { UnaryCallback, UnaryRequest } from '../../../../src/transport/platform.js';
+import { asBuffer } from '../../../../src/server/transport/channel.js';
+import type { UnaryCallback, UnaryRequest } from '../../../../src/server/transport/platform.js';
 import type { SimNetwork } from './network.js';
 import type { SimProcess } from './process.js';
 import { Pipe } from './wire.js';

@@ -1,6 +1,6 @@
-/** Presents the calls of a simulated connection to the admission layer, as `src/server/grpc/call.ts` does. */
+/** Presents the calls of a simulated connection to the admission layer, as `src/server/api/grpc/call.ts` does. */
 import { EventEmitter } from 'node:events';
-import type { CallAccount } from '../../../../src/server/admission/account.js';
+import type { CallAccount } from '../../../../src/server/api/admission/account.js';
 import type {
   Codec,
   Messages,
@@ -8,9 +8,9 @@ import type {
   StreamCall,
   StreamingCall,
   UnaryCall,
-} from '../../../../src/server/admission/call.js';
-import { type CallError, CANCELLED } from '../../../../src/server/admission/meter.js';
-import { grpcError } from '../../../../src/server/grpc/errors.js';
+} from '../../../../src/server/api/admission/call.js';
+import { type CallError, CANCELLED } from '../../../../src/server/api/admission/meter.js';
+import { grpcError } from '../../../../src/server/api/grpc/errors.js';
 import type { Attempt } from '../clients/attempts.js';
 import type { Carried, MessageFrame, NodeFrame } from './frames.js';
 import { SendWindow } from './window.js';

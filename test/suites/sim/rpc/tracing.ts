@@ -1,10 +1,10 @@
 /** Follows each attempt through the production admission layer, to record the revision of its response. */
-import type { CallId, Principal } from '../../../../src/replica/types.js';
-import { AccessControl } from '../../../../src/server/access/access-control.js';
-import type { Caller, Identity } from '../../../../src/server/access/identity.js';
-import { CallTable } from '../../../../src/server/admission/call-table.js';
-import type { ResultReceiver } from '../../../../src/server/admission/call.js';
-import { Operation } from '../../../../src/server/pipeline/operation.js';
+import type { CallId, Principal } from '../../../../src/core/replica/types.js';
+import { AccessControl } from '../../../../src/server/api/access/access-control.js';
+import type { Caller, Identity } from '../../../../src/server/api/access/identity.js';
+import { CallTable } from '../../../../src/server/api/admission/call-table.js';
+import type { ResultReceiver } from '../../../../src/server/api/admission/call.js';
+import { Operation } from '../../../../src/server/api/pipeline/operation.js';
 import { principalOf } from '../clients/channel.js';
 import { UNARY_ID } from './frames.js';
 import { SimCall } from './incoming.js';

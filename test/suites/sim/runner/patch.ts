@@ -2,7 +2,7 @@
 
 /** Replaces one piece of text in one source file. */
 export interface Patch {
-  /** Relative to the root of the repository: `src/raft/log.ts`. */
+  /** Relative to the root of the repository: `src/core/raft/log.ts`. */
   readonly file: string;
   /** Must occur exactly once in the file, so that the patch cannot apply in an unintended place. */
   readonly text: string;

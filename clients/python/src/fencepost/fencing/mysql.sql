@@ -1,4 +1,4 @@
--- Generated from src/guard by `npm run generate`. Do not edit.
+-- Generated from sql and src/guard by `npm run generate`. Do not edit.
 delimiter //
 set @fencing_mode = @@session.sql_mode, @fencing_ddl_wait = @@session.lock_wait_timeout,
   @fencing_row_wait = @@session.innodb_lock_wait_timeout

@@ -216,7 +216,7 @@ describe.skipIf(REDIS_MISSING ?? POSTGRES[0]?.bin === undefined)('telemetry (nee
     for (const { name, missing, build } of CLIENTS) if (missing === undefined) commands.set(name, await build());
     cluster = closedLater(await ProcessCluster.started({ nodes: 1 }));
     const postgres = closedLater(await PostgresServer.start(POSTGRES[0] ?? expect.unreachable()));
-    await postgres.pool().query(readFileSync(join(ROOT, 'src/guard/postgres/fencing.sql'), 'utf8'));
+    await postgres.pool().query(readFileSync(join(ROOT, 'sql/postgres/fencing.sql'), 'utf8'));
     const { host, port, database, user } = postgres.connection;
     const broken = closedLater(createServer((socket) => socket.destroy()).listen(0, '127.0.0.1'));
     await once(broken, 'listening');

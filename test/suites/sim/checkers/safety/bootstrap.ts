@@ -1,7 +1,7 @@
 /** Checks that bootstrap creates one incarnation with a safe token base. */
 import type { Incarnation, NodeId } from '../../../../../src/base/ids.js';
 import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS } from '../../../../../src/base/limits.js';
-import type { Member } from '../../../../../src/raft/types.js';
+import type { Member } from '../../../../../src/core/raft/types.js';
 import type { Machine } from '../../machine.js';
 import type { Process, Report } from '../../observation.js';
 

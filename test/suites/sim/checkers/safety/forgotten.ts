@@ -2,7 +2,7 @@
  * Finds calls that a replica has forgotten (BOUND). The check runs after every step: a forgotten call still times out
  * at its deadline, so a check at the end of the run would miss it.
  */
-import type { Context } from '../../../../../src/replica/state.js';
+import type { Context } from '../../../../../src/core/replica/state.js';
 import { mayNotPropose } from '../../observation.js';
 
 /**

@@ -1,8 +1,8 @@
 /** Coverage counters for waiters, cool-downs, semaphores, shares and limits, taken from the reference model. */
-import type { Command } from '../../../../../src/lease/commands.js';
-import type { Result, StateLimits } from '../../../../../src/lease/types.js';
-import { inOrder } from '../../../../lease/kit.js';
-import { LeaseModel } from '../../../../lease/model.js';
+import type { Command } from '../../../../../src/core/lease/commands.js';
+import type { Result, StateLimits } from '../../../../../src/core/lease/types.js';
+import { inOrder } from '../../../../core/lease/kit.js';
+import { LeaseModel } from '../../../../core/lease/model.js';
 import type { Coverage } from '../../coverage.js';
 
 /** Counts an applied `command`, given its `result` and the resulting `state`. `first` holds the initial limits. */

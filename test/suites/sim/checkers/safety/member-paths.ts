@@ -1,7 +1,7 @@
 /** Coverage counters for membership changes. */
-import { keyOf, sameMember } from '../../../../../src/raft/member.js';
-import type { Configuration, Member } from '../../../../../src/raft/types.js';
-import { membershipOf } from '../../../../../src/raft/view.js';
+import { keyOf, sameMember } from '../../../../../src/core/raft/member.js';
+import type { Configuration, Member } from '../../../../../src/core/raft/types.js';
+import { membershipOf } from '../../../../../src/core/raft/view.js';
 import type { Coverage } from '../../coverage.js';
 import type { Observer, Process, Step } from '../../observation.js';
 

@@ -1,5 +1,5 @@
 /** Checks the promotion of learners and the behaviour of removed nodes. */
-import type { Entry } from '../../../../../src/raft/types.js';
+import type { Entry } from '../../../../../src/core/raft/types.js';
 import { type DiskView, keyOf } from '../../../scenario/harness/invariants.js';
 import type { Report, Step } from '../../observation.js';
 

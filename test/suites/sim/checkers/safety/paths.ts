@@ -1,8 +1,8 @@
 /** Coverage counters for the rare code paths of a replica. */
-import type { Command } from '../../../../../src/lease/commands.js';
-import { isInstalling } from '../../../../../src/raft/view.js';
-import type { Context } from '../../../../../src/replica/state.js';
-import type { Event } from '../../../../../src/replica/types.js';
+import type { Command } from '../../../../../src/core/lease/commands.js';
+import { isInstalling } from '../../../../../src/core/raft/view.js';
+import type { Context } from '../../../../../src/core/replica/state.js';
+import type { Event } from '../../../../../src/core/replica/types.js';
 import type { Coverage } from '../../coverage.js';
 import type { Observer, Process, Step } from '../../observation.js';
 

@@ -1,7 +1,7 @@
 /** Checks the rule by which a replaced member retires. Its calls are not simulated. */
-import { listMembers } from '../../../../../src/raft/member.js';
-import { type CommittedMembers, committedMembers, replacementOf } from '../../../../../src/raft/replacement.js';
-import type { Entry } from '../../../../../src/raft/types.js';
+import { listMembers } from '../../../../../src/core/raft/member.js';
+import { type CommittedMembers, committedMembers, replacementOf } from '../../../../../src/core/raft/replacement.js';
+import type { Entry } from '../../../../../src/core/raft/types.js';
 import { keyOf } from '../../../scenario/harness/invariants.js';
 import type { Report, Step } from '../../observation.js';
 

@@ -1,12 +1,12 @@
 /** Checks the safety invariants of Raft and of the disk after every step of every member. */
 import { revisionAt } from '../../../../../src/base/revision.js';
-import type { Command } from '../../../../../src/lease/commands.js';
-import { finishedLease, leaseOf } from '../../../../../src/lease/lookup.js';
-import type { State } from '../../../../../src/lease/state.js';
-import { entriesBetween } from '../../../../../src/raft/raft.js';
-import type { Entry, Member } from '../../../../../src/raft/types.js';
-import type { Context } from '../../../../../src/replica/state.js';
-import type { Loaded } from '../../../../../src/replica/types.js';
+import type { Command } from '../../../../../src/core/lease/commands.js';
+import { finishedLease, leaseOf } from '../../../../../src/core/lease/lookup.js';
+import type { State } from '../../../../../src/core/lease/state.js';
+import { entriesBetween } from '../../../../../src/core/raft/raft.js';
+import type { Entry, Member } from '../../../../../src/core/raft/types.js';
+import type { Context } from '../../../../../src/core/replica/state.js';
+import type { Loaded } from '../../../../../src/core/replica/types.js';
 import { Invariants, keyOf, type NodeView } from '../../../scenario/harness/invariants.js';
 import { viewOf } from '../../../scenario/harness/node-view.js';
 import { hashState } from '../../../../support/hash-state.js';

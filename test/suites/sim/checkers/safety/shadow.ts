@@ -1,6 +1,6 @@
 /** A model of what a member's disk must contain after a crash. */
-import type { HardState, LogWrite, Member, Position } from '../../../../../src/raft/types.js';
-import type { Loaded } from '../../../../../src/replica/types.js';
+import type { HardState, LogWrite, Member, Position } from '../../../../../src/core/raft/types.js';
+import type { Loaded } from '../../../../../src/core/replica/types.js';
 import type { DiskView } from '../../../scenario/harness/invariants.js';
 
 /** Hard state and log. */

@@ -1,6 +1,6 @@
-import { divergedMembers } from '../../../../../src/monitoring/divergence.js';
-import { currentConfiguration } from '../../../../../src/replica/membership/current.js';
-import type { Context } from '../../../../../src/replica/state.js';
+import { divergedMembers } from '../../../../../src/server/monitoring/divergence.js';
+import { currentConfiguration } from '../../../../../src/core/replica/membership/current.js';
+import type { Context } from '../../../../../src/core/replica/state.js';
 import { hashState } from '../../../../support/hash-state.js';
 import { sameMachines } from '../../profiles/alike.js';
 import { chance } from '../../random.js';

@@ -1,8 +1,8 @@
 /** A majority and the links among it stay intact, and anything may happen to the rest. */
 import { STATE_LIMITS } from '../../../../../src/base/limits.js';
-import { sameMember } from '../../../../../src/raft/member.js';
-import { membershipOf } from '../../../../../src/raft/view.js';
-import { verdictOn } from '../../../../../src/replica/health/verdicts.js';
+import { sameMember } from '../../../../../src/core/raft/member.js';
+import { membershipOf } from '../../../../../src/core/raft/view.js';
+import { verdictOn } from '../../../../../src/core/replica/health/verdicts.js';
 import { checkKept } from '../../checkers/kept.js';
 import { allowsRemoval, allowsStop, healthProblems, isReadyVoter, PROBE_DELAY_MS } from '../../checkers/verdicts.js';
 import type { SimMember } from '../../member.js';

@@ -1,5 +1,5 @@
-import type { Append, Message } from '../../../../../src/raft/types.js';
-import { lastIndex } from '../../../../../src/raft/view.js';
+import type { Append, Message } from '../../../../../src/core/raft/types.js';
+import { lastIndex } from '../../../../../src/core/raft/view.js';
 import { sameMachines } from '../../profiles/alike.js';
 import { shortenAppends } from '../sequences.js';
 import { DOMAIN, type Scenario, QUEUE, TTL_MS } from './stage.js';

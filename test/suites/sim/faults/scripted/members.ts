@@ -1,5 +1,5 @@
 import type { Call, MemberChange } from '../../../../../src/base/api.js';
-import { membershipOf } from '../../../../../src/raft/view.js';
+import { membershipOf } from '../../../../../src/core/raft/view.js';
 import type { SimMember } from '../../member.js';
 import { sameMachines } from '../../profiles/alike.js';
 import type { Scenario, Stage } from './stage.js';

@@ -1,5 +1,5 @@
 /** Clusters that are slow or mixed, but have no fault. Their leader must stay, and must blame nobody. */
-import { impairedMembers, verdictOn } from '../../../../../src/replica/health/verdicts.js';
+import { impairedMembers, verdictOn } from '../../../../../src/core/replica/health/verdicts.js';
 import { forbidChallenges } from '../../checkers/challenges.js';
 import type { SimMember } from '../../member.js';
 import type { Parameters } from '../../parameters.js';

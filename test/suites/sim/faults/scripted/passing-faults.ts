@@ -1,10 +1,10 @@
 /** Disk faults that leave a majority its data. When they end, every node must be a voter again, without an operator. */
 import { isDeepStrictEqual } from 'node:util';
-import { retirementIfReplaced } from '../../../../../src/node/replacement-watch.js';
-import { committedMembers } from '../../../../../src/raft/replacement.js';
-import { listedMembers } from '../../../../../src/replica/membership/current.js';
-import { DATABASE, IDENTITY_FILE, MARK_FILE, SET_ASIDE_FOLDER } from '../../../../../src/storage/directory.js';
-import { REPAIRS_FILE } from '../../../../../src/storage/repairs-file.js';
+import { retirementIfReplaced } from '../../../../../src/server/node/replacement-watch.js';
+import { committedMembers } from '../../../../../src/core/raft/replacement.js';
+import { listedMembers } from '../../../../../src/core/replica/membership/current.js';
+import { DATABASE, IDENTITY_FILE, MARK_FILE, SET_ASIDE_FOLDER } from '../../../../../src/server/storage/directory.js';
+import { REPAIRS_FILE } from '../../../../../src/server/storage/repairs-file.js';
 import { isRepaired } from '../../checkers/repairs.js';
 import type { Outage } from '../../disk/device.js';
 import type { SimMember } from '../../member.js';

@@ -1,7 +1,7 @@
 /** The faults and checks that the scenarios with repairs share. */
 import { isDeepStrictEqual } from 'node:util';
-import { membershipOf } from '../../../../../src/raft/view.js';
-import { repairView } from '../../../../../src/replica/repair/state.js';
+import { membershipOf } from '../../../../../src/core/raft/view.js';
+import { repairView } from '../../../../../src/core/replica/repair/state.js';
 import { isRepaired } from '../../checkers/repairs.js';
 import { ByteDisk } from '../../disk/byte-disk.js';
 import type { SimMember } from '../../member.js';

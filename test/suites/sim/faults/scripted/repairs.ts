@@ -1,9 +1,9 @@
 /** The conditions under which a node repairs itself, and those under which it must not. */
 import { isDeepStrictEqual } from 'node:util';
 import { nextInt } from '../../../../../src/base/random.js';
-import { repairView } from '../../../../../src/replica/repair/state.js';
-import type { StoreContents } from '../../../../../src/replica/types.js';
-import { DATABASE, IDENTITY_FILE, MARK_FILE, SET_ASIDE_FOLDER } from '../../../../../src/storage/directory.js';
+import { repairView } from '../../../../../src/core/replica/repair/state.js';
+import type { StoreContents } from '../../../../../src/core/replica/types.js';
+import { DATABASE, IDENTITY_FILE, MARK_FILE, SET_ASIDE_FOLDER } from '../../../../../src/server/storage/directory.js';
 import { ByteDisk } from '../../disk/byte-disk.js';
 import type { SimMember } from '../../member.js';
 import { CLUSTER } from '../../process.js';

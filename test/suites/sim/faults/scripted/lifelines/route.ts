@@ -1,7 +1,7 @@
 import type { AcquireCall } from '../../../../../../src/base/api.js';
 import type { Domain } from '../../../../../../src/base/ids.js';
 import { nextInt } from '../../../../../../src/base/random.js';
-import type { Lease } from '../../../../../../src/lease/types.js';
+import type { Lease } from '../../../../../../src/core/lease/types.js';
 import { CERTIFIED } from '../../../clients/channel.js';
 import { LifelineHolder } from '../../../clients/lifeline-holder.js';
 import type { LifelineOptions } from '../../../clients/lifeline.js';
