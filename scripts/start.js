@@ -1,5 +1,5 @@
 /** `npm start`: installs, builds and runs the three nodes of `cluster/local` until Ctrl-C. Their data is kept. */
-import { build, checkNode, install, root } from './prepare.js';
+import { build, checkNode, install, root } from './build/prepare.js';
 
 const HELP = `Usage: npm start
 

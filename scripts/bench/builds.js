@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { root } from '../prepare.js';
+import { root } from '../build/prepare.js';
 
 /**
  * Returns the directory of a built package. A commit is built once, into the cache of the compatibility tests.

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { npm, root } from '../prepare.js';
+import { npm, root } from '../build/prepare.js';
 
 const FOLDER = '.cache/bench-peers';
 const PACKAGES = ['pg-boss', 'graphile-worker'];

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor.js';
-import { root } from '../prepare.js';
+import { root } from '../build/prepare.js';
 
 /** The lists in which a descriptor declares names. */
 const DECLARATIONS = /** @type {const} */ ([

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runnerImport } from 'vite';
-import { root } from '../prepare.js';
+import { root } from '../build/prepare.js';
 
 const NOTICE = '-- Generated from sql and src/guard by `npm run generate`. Do not edit.\n';
 

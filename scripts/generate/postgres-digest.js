@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../prepare.js';
+import { root } from '../build/prepare.js';
 
 const FOLDER = 'sql/postgres';
 const CALL = /(?<=exit definitions when fencing\.is_installed\()[^)]*/;

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import protobuf from 'protobufjs';
-import { root } from '../prepare.js';
+import { root } from '../build/prepare.js';
 
 /** @typedef {{ messages: protobuf.Type[], enums: protobuf.Enum[], services: protobuf.Service[] }} Schema */
 

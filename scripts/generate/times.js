@@ -1,7 +1,7 @@
 /** Copies `src/base/protocol-times.ts` into a private module of the Python, Go and Java clients. */
 import { join } from 'node:path';
 import { runnerImport } from 'vite';
-import { root } from '../prepare.js';
+import { root } from '../build/prepare.js';
 
 /** @typedef {Record<string, number | Record<string, number>>} Table */
 /** @typedef {{ name: string, ms: number }} Time The name lacks the suffix `_MS`. */

@@ -8,7 +8,7 @@ import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join, normalize, resolve } from 'node:path';
 import ts from 'typescript';
-import { COMMONJS_RECORD, root } from '../prepare.js';
+import { COMMONJS_RECORD, root } from '../build/prepare.js';
 
 /** @typedef {string | { [condition: string]: Target }} Target a value of `exports` */
 

@@ -1,7 +1,7 @@
 /** The Go client in the layout of the GOPROXY protocol. Building it needs no Go. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { version } from '../package-version.js';
+import { version } from '../build/package-version.js';
 import { filesIn, put } from './files.js';
 import { zip } from './zip.js';
 

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { machine } from 'node:os';
 import { join } from 'node:path';
-import { version } from '../package-version.js';
+import { version } from '../build/package-version.js';
 import { filesIn, put } from './files.js';
 import { launcher } from './server.js';
 import { zip } from './zip.js';

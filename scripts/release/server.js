@@ -1,7 +1,7 @@
 /** The self-contained server: a plain folder with the program, its runtime and `bin/fencepost`. */
 import { execFileSync } from 'node:child_process';
 import { basename, dirname, join } from 'node:path';
-import { version } from '../package-version.js';
+import { version } from '../build/package-version.js';
 import { messageOf } from './command-line.js';
 import { put } from './files.js';
 import { writeProgram } from './program.js';

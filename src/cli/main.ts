@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** Starts the command from its bundle, which `scripts/bundle-command.js` makes of `entry.ts`. */
+/** Starts the command from its bundle, which `scripts/build/bundle-command.js` makes of `entry.ts`. */
 
 // An `import` of a built-in module would run all its lazy getters, which load much that the command never uses.
 const { statSync } = process.getBuiltinModule('node:fs');

@@ -4,7 +4,7 @@ import { chmod, mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 
-/** It lies outside the clone, so that a fresh clone finds it. `scripts/package-cache.js` uses the same folder. */
+/** It lies outside the clone, so that a fresh clone finds it. `scripts/build/package-cache.js` uses the same folder. */
 export const USER_CACHE = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'fencepost');
 
 /**

@@ -58,7 +58,7 @@ it('.ci/run has a part for each slow tier, and the workflow has a job for each p
 it('the parts of the full run have each file once: whole if the gate leaves it out, and otherwise by its tags', async () => {
   const { selectionsOf } = await loadScript<{
     selectionsOf: (part: string) => { tagged: string[]; whole: string[] };
-  }>('full-run.js');
+  }>('test/full-run.js');
   const parts = partsOfCi();
   const selections = parts.slice(parts.indexOf('changed') + 1).map(selectionsOf);
   const known = listed.map(({ path }) => path);

@@ -1,6 +1,6 @@
 /** Builds the conformance adapters, through which a workload drives one client of each language. */
 import { join } from 'node:path';
-import { root } from '../../prepare.js';
+import { root } from '../../build/prepare.js';
 import { importTestModule } from '../builds.js';
 import { orSkip } from '../systems/index.js';
 

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../prepare.js';
+import { root } from '../../build/prepare.js';
 import { importTestModule } from '../builds.js';
 import { versionOf } from '../processes.js';
 

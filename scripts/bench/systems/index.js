@@ -1,5 +1,5 @@
 /** Finds the systems that the command line names. */
-import { root } from '../../prepare.js';
+import { root } from '../../build/prepare.js';
 import { findBuild } from '../builds.js';
 import { buildGo, goCallsApi, goDriver, javaDriver, pythonDriver } from '../load/drivers.js';
 import { FLEETS } from '../options.js';

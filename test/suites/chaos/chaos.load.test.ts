@@ -6,7 +6,7 @@ import { EXTENDED_TAG, sized } from '../../support/gate.js';
 
 /** Runs the command as a user does. */
 async function chaos(...args: string[]) {
-  const child = new Child(process.execPath, ['scripts/chaos.js', ...args], { cwd: ROOT, timeout: 1_100_000 });
+  const child = new Child(process.execPath, ['scripts/test/chaos.js', ...args], { cwd: ROOT, timeout: 1_100_000 });
   return { code: await child.exited, text: child.stdout + child.stderr };
 }
 

@@ -103,7 +103,7 @@ it('pages and messages start the command with npx only where the package is inst
     'examples/README.md',
     'docs/commands.md',
     'docs/operations/containers.md',
-    'scripts/postprepare.js',
+    'scripts/build/postprepare.js',
     'src/cli/dev/command-name.ts',
   ];
   const download = /\b(?:npx|bunx|dlx|npm exec)\s+(?:-\S+\s+)*fencepost\b/;

@@ -12,7 +12,7 @@ import { ROOT } from '../../support/processes/package.js';
 const SETTINGS = [
   'package.json',
   '.oxlintrc.json',
-  'scripts/lint-rules.js',
+  'scripts/check/lint-rules.js',
   'tsconfig.base.json',
   'src/tsconfig.json',
   'src/tsconfig.pure.json',

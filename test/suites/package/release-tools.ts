@@ -55,7 +55,7 @@ export async function archiveOfBuild(root: string, folder: string): Promise<stri
 
 /** Returns the folder of a real release of the checkout. Test files share it, so do not change it. */
 export function releaseFolder(): Promise<string> {
-  return builtOnce('release', [...LIST_SOURCES, ':!test'], ['scripts/release.js', '--runtime', RUNTIME]);
+  return builtOnce('release', [...LIST_SOURCES, ':!test'], ['scripts/release/main.js', '--runtime', RUNTIME]);
 }
 
 /**

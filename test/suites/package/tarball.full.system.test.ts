@@ -96,7 +96,9 @@ describe('npm run release', () => {
   ): Promise<string> {
     const before = readdirSync(project.home);
     const env = { ...process.env, ...variables };
-    const release = execute(process.execPath, ['scripts/release.js', join(project.home, folder), ...flags], { env });
+    const release = execute(process.execPath, ['scripts/release/main.js', join(project.home, folder), ...flags], {
+      env,
+    });
     await expect(release).rejects.toMatchObject({ code: 1 });
     expect(readdirSync(project.home)).toEqual(before);
     return release.then(() => '', String);
@@ -214,7 +216,7 @@ it('the version check reports stale copies until `npm version` writes them', asy
   await output('tar', '-xzf', TARBALL, '-C', copy, '--strip-components=1');
   for (const unpacked of ['scripts', 'src/client/opentelemetry', 'test/suites/clients/conformance/telemetry'])
     cpSync(unpacked, join(copy, unpacked), { recursive: true });
-  const check = (): Promise<string> => output(process.execPath, join(copy, 'scripts/version.js'));
+  const check = (): Promise<string> => output(process.execPath, join(copy, 'scripts/release/version.js'));
   writeFileSync(join(copy, 'package.json'), JSON.stringify({ ...MANIFEST, version: '98.0.0' }));
   await expect(check()).rejects.toThrow(`Chart.yaml has version ${VERSION}, but package.json has 98.0.0`);
   await output('npm', 'version', '--prefix', copy, '99.0.0');

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { temporaryFolder } from '../../support/cleanup.js';
-import { draftPage } from '../../support/generated-docs.js';
+import { draftPage } from '../../../scripts/docs/references/page.js';
 import { newParts } from './formats.js';
 import { type Draft, settle } from './record.js';
 

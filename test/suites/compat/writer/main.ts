@@ -1,4 +1,4 @@
-/** Writes the fixture of one format with the build of one commit. `scripts/write-fixture.js` runs it. */
+/** Writes the fixture of one format with the build of one commit. `scripts/test/write-fixture.js` runs it. */
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';

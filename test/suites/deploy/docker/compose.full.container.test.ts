@@ -125,7 +125,7 @@ it('the image builds and runs with Node 26', async (context) => {
   const bin =
     process.env['FENCEPOST_NODE_26_BIN'] ?? context.skip('set FENCEPOST_NODE_26_BIN to the folder of Node 26');
   const image = `${RUN}:node-26`;
-  await output(`${bin}/node`, ['scripts/image.js', '--tag', image]);
+  await output(`${bin}/node`, ['scripts/image/main.js', '--tag', image]);
   context.onTestFinished(async () => {
     await docker('image', 'rm', image);
   });

@@ -51,5 +51,5 @@ export function inspect(container: string, field: string): Promise<string> {
 /** Builds {@link IMAGE} as `npm run image` does, unless an earlier test file of this run has built it. */
 export async function buildImage(): Promise<void> {
   if (!works('docker', 'image', 'inspect', IMAGE))
-    console.log(await output(process.execPath, ['scripts/image.js', '--tag', IMAGE]));
+    console.log(await output(process.execPath, ['scripts/image/main.js', '--tag', IMAGE]));
 }

@@ -1,4 +1,0 @@
-/** `npm run fix -- policy`: rewrites the traces of the clients' connection policy. */
-import { runTypeScript } from './sim/typescript.js';
-
-await runTypeScript('test/client/rpc/policy/record.ts');

@@ -1,4 +1,0 @@
-/** `npm run sim [-- --seeds N --from S --seed S --without 3,5 …]`: runs the cluster simulator on all cores. */
-import { runTypeScript } from './sim/typescript.js';
-
-await runTypeScript('test/suites/sim/runner/sim.ts');

@@ -1,7 +1,0 @@
-/**
- * `npm run compat:record-data -- --format N --commit COMMIT`: writes a compatibility fixture.
- * See `test/suites/compat/README.md`.
- */
-import { runTypeScript } from './sim/typescript.js';
-
-await runTypeScript('test/suites/compat/writer/main.ts');
