@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.js';
 
-const SOURCE = 'docs/operations/backup.md';
+const SOURCE = 'docs/operations/recovery.md';
 
 /** Mutants of a restore from a backup. */
 export const RESTORE_MUTANTS: readonly Mutant[] = [
@@ -91,7 +91,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
       'if (message.commit <= lastIndexOf(raft.log)) {\n checkAcknowledged(raft, message);\n raiseCommit(raft, message.commit);\n}',
     also: [{ file: 'src/server/monitoring/readiness.ts', text: '!raft.matched &&', replacement: 'lag < 0 &&' }],
     rule: 'A member that has lost acknowledged entries leaves the cluster.',
-    source: 'docs/operations/rollback.md',
+    source: 'docs/operations/recovery.md',
     code: 'STUCK',
   },
   {
