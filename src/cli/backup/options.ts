@@ -10,7 +10,7 @@ import type { Io } from '../io.js';
 
 const DATA_DIR_VARIABLE = 'FENCEPOST_DATA_DIR';
 const FREEZE_ADVICE =
-  'give the longest TTL plus cool-down that any client uses, plus 2 %, such as 62s for a TTL of 60 s. "fencepost snapshot inspect" shows the least that a backup needs. See docs/operations/backup.md#the-grant-freeze';
+  'give the longest TTL plus cool-down that any client uses, plus 2 %, such as 62s for a TTL of 60 s. "fencepost snapshot inspect" shows the least that a backup needs. See docs/operations/recovery.md#the-grant-freeze';
 
 /** The flags as `--help` lists them. */
 export const RESTORE_OPTIONS: readonly OptionSpec[] = [
@@ -34,7 +34,7 @@ export function readRestoreOptions(input: Input, io: Io): RestoreOptions {
     input.addProblem("--data-dir is missing: give the node's data directory");
   // No backup knows the latest tokens and leases, so neither value has a safe default.
   const tomorrowUs = Date.now() * 1_000 + RECOVERY_MARGIN_US;
-  const floorAdvice = `give the highest floor that "fencepost fence doctor" prints for any resource, or tomorrow's time, ${tomorrowUs}, if that is higher. See docs/operations/backup.md#the-token-floor`;
+  const floorAdvice = `give the highest floor that "fencepost fence doctor" prints for any resource, or tomorrow's time, ${tomorrowUs}, if that is higher. See docs/operations/recovery.md#the-token-floor`;
   if (!input.has('floor') || input.value('floor') === '') input.addProblem(`--floor is missing: ${floorAdvice}`);
   if (!input.has('grant-freeze-ms')) input.addProblem(`--grant-freeze is missing: ${FREEZE_ADVICE}`);
   return {

@@ -26,7 +26,7 @@ dropped. The data in --from is kept, and its lease history is copied into --data
 Then restore the same file on every other member. Start all members with --form, which lets them bootstrap a
 cluster.
 
-See docs/operations/backup.md.`,
+See docs/operations/recovery.md.`,
   exitCodes:
     'Exit codes: 0 success; 1 a directory or the file was rejected, or cannot be read or written; 2 usage error.',
   async run(input, io) {

@@ -55,7 +55,7 @@ export const spec: CommandSpec = {
       takes: takenBy('restore'),
     },
   ],
-  notes: 'See docs/operations/backup.md.',
+  notes: 'See docs/operations/backup.md and docs/operations/recovery.md.',
   exitCodes:
     'Exit codes: 0 success; 1 the file or the directory was rejected, or cannot be read or written; 2 usage error;\n3 the cluster was unreachable or returned an error.',
   async run(input, io) {

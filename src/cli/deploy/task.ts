@@ -87,7 +87,7 @@ async function readBackup(
 }
 
 /**
- * Applies "The token floor" in docs/operations/backup.md. A cluster starts less than two margins above its floor, and its
+ * Applies "The token floor" in docs/operations/recovery.md. A cluster starts less than two margins above its floor, and its
  * tokens then keep pace with the clock.
  */
 function floorOf(

@@ -132,7 +132,7 @@ export const spec: CommandSpec = {
       operands: '',
       about: `find problems that let a stale write through or block the next holder. The report also gives this
   resource's highest fence as "floor". When you rebuild the cluster, that value is only one lower bound for --floor,
-  because a paused holder may have a higher token. See docs/operations/backup.md for the other bounds.`,
+  because a paused holder may have a higher token. See docs/operations/recovery.md for the other bounds.`,
       takes: takenBy('doctor'),
     },
     {

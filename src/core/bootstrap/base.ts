@@ -54,7 +54,7 @@ export function baseProblem(
 
 /** A clock that is behind the backup may be wrong by any amount, and only the fences know of later tokens. */
 function floorNeeded(clockUs: number, { revision, latestUnixMs }: Backup): string | undefined {
-  const next = `Correct the clock, or give --floor with the highest floor that "fencepost fence doctor" prints for any resource. Without fences, give ${revision}. For the cases that need a higher floor, see docs/operations/backup.md#the-token-floor`;
+  const next = `Correct the clock, or give --floor with the highest floor that "fencepost fence doctor" prints for any resource. Without fences, give ${revision}. For the cases that need a higher floor, see docs/operations/recovery.md#the-token-floor`;
   if (clockUs <= revision)
     return `the clock ${clockUs} is not above revision ${revision} of the backup, and no floor was given, so tokens may be issued again. ${next}`;
   const behindUs = latestUnixMs * 1_000 - clockUs;

@@ -23,7 +23,7 @@ export function waitsForRepair(waiting: WaitingNode, { cause, detail }: RepairNe
   const finding = detail === '' ? describeCause(cause) : `${describeCause(cause)} (${detail})`;
   return (
     `the data directory ${finding}, so this node waits for the leader to repair it. That needs a working majority of the other nodes, autoRepair on all nodes, and this node at its recorded peer address. ` +
-    `If fencepost health warns that a node lacks autoRepair, or if this node has a new address, run "${replaceCommand(waiting)}" against any running member. Without a majority, see docs/operations/troubleshooting.md#recovery`
+    `If fencepost health warns that a node lacks autoRepair, or if this node has a new address, run "${replaceCommand(waiting)}" against any running member. Without a majority, see docs/operations/recovery.md`
   );
 }
 
@@ -101,7 +101,7 @@ export function notAdmitted(waiting: WaitingNode, holder: FormRequest, responses
 export function notAddedYet(waiting: WaitingNode): string {
   return (
     `the data directory is empty and this node was started without --form, so it waits to be added to a cluster: run "${addCommand(waiting)}" against any running member. ` +
-    'If all members have lost their disks, the old holders may still run: see docs/operations/troubleshooting.md#recovery. ' +
+    'If all members have lost their disks, the old holders may still run: see docs/operations/recovery.md. ' +
     `For the first start of a new cluster, ${ALLOW_BOOTSTRAP}`
   );
 }

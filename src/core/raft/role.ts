@@ -44,7 +44,7 @@ export function hearLeader(raft: Raft, leader: Member): void {
   assert(
     raft.leader === undefined || sameMember(raft.leader, leader),
     () =>
-      `${leader.node} leads term ${term}, which ${raft.leader?.node ?? 'nobody'} leads: a member that was started from a copy may have voted twice (see docs/operations/rollback.md)`,
+      `${leader.node} leads term ${term}, which ${raft.leader?.node ?? 'nobody'} leads: a member that was started from a copy may have voted twice (see docs/operations/recovery.md#old-copies-of-the-data-directories)`,
   );
   becomeFollower(raft, term, leader);
   raft.timer.elapsed = 0;

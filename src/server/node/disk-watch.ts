@@ -10,7 +10,7 @@ type LostFileCheck = () => Promise<{ readonly problem: string; readonly isMendab
 
 const POLL_MS = 1_000;
 const NEXT =
-  'If the original was only moved, move it back. Otherwise start this node with an empty directory, and if autoRepair is off, run "fencepost member replace" (see docs/operations/troubleshooting.md#recovery). To start over, stop all nodes before you delete their directories';
+  'If the original was only moved, move it back. Otherwise start this node with an empty directory, and if autoRepair is off, run "fencepost member replace" (see docs/operations/recovery.md). To start over, stop all nodes before you delete their directories';
 
 /**
  * Reports the free space every second. A lost file is damage if `canMend` says that a rewrite may bring it back, and

@@ -64,7 +64,7 @@ import { startTicker } from './ticker.js';
 import { loadTls } from '../credentials/tls/node-tls.js';
 
 const UNUSABLE_DIRECTORY =
-  'the data directory cannot be used, so the node waits for a majority of the others to repair it; if there is none, see docs/operations/troubleshooting.md#recovery';
+  'the data directory cannot be used, so the node waits for a majority of the others to repair it; if there is none, see docs/operations/recovery.md';
 
 /** The reason why a node ended. */
 export type Ending =

@@ -31,7 +31,7 @@ export class DirectoryRefused extends Error {
 
 /** Advice for a damaged directory, whose votes and log can no longer be trusted. */
 export const REPLACE_MEMBER =
-  'Do not start this member from this directory again; keep the directory for diagnosis. The cluster stays available while the other members are a majority. Start this node with an empty directory, then run "fencepost member replace" with its node id against any running member (see docs/operations/by-hand.md#a-disk-is-lost)';
+  'Do not start this member from this directory again; keep the directory for diagnosis. The cluster stays available while the other members are a majority. Start this node with an empty directory, then run "fencepost member replace" with its node id against any running member (see docs/operations/recovery.md#replace-a-node)';
 
 /** Advice for a node that has repaired itself too often. */
 export const REPLACE_DISK =

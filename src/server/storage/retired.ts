@@ -16,7 +16,7 @@ import { DirectoryRefused, REPLACE_DISK, REPLACE_MEMBER } from './refused.js';
 export const RETIRED_FILE = 'RETIRED';
 
 const LOST_BY_LEADER =
-  'Stop all members, and run "fencepost recover" on this directory, which still has those entries (see docs/operations/rollback.md)';
+  'Stop all members, and run "fencepost recover" on this directory, which still has those entries (see docs/operations/recovery.md#old-copies-of-the-data-directories)';
 
 /** Why a member leaves the cluster. */
 export interface Retirement {
@@ -39,7 +39,7 @@ export function retirementOf({ message, loser }: RolledBack): Retirement {
 
 /** Returns the reason and the next step for a member that `reporter` knows to be replaced. */
 export function replacedBy({ node, directory }: Member, reporter: NodeId): string {
-  return `this member was replaced: ${reporter} reports that ${node} now has the data directory ${directory}. If the replacement runs on another host, disable the service here and delete this directory. To use this host instead, stop any replacement that runs, start this node with an empty directory, and run "fencepost member replace ${node}" with this host's peer address (see docs/operations/by-hand.md#a-disk-is-lost)`;
+  return `this member was replaced: ${reporter} reports that ${node} now has the data directory ${directory}. If the replacement runs on another host, disable the service here and delete this directory. To use this host instead, stop any replacement that runs, start this node with an empty directory, and run "fencepost member replace ${node}" with this host's peer address (see docs/operations/recovery.md#replace-a-node)`;
 }
 
 /** Durably records why no node may start on this directory again. `fencepost recover` can still read it. */

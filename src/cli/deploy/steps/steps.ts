@@ -60,7 +60,7 @@ function eraseOldHosts(changes: Changes, { oldHosts, task }: Plan): Step[] {
 /** A cluster is healthy only after its grant freeze. */
 function afterRebuild({ freezeMs }: Rebuild, backup: string): Step[] {
   return [
-    notice('During the grant freeze, grow each semaphore that has lost slots. See docs/operations/backup.md.'),
+    notice('During the grant freeze, grow each semaphore that has lost slots. See docs/operations/recovery.md.'),
     ...step('Wait for the end of the grant freeze, and save a new backup', [
       fencepost('health', '--wait', `${2 + Math.ceil(freezeMs / 60_000)}m`),
       {

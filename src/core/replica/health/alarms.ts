@@ -50,7 +50,7 @@ export function reportRevisionAhead(context: Context, seenRevision: number, by: 
   health.nextRevisionWarningAt = time.nowMs + REVISION_WARNING_MS;
   const text =
     `a client has seen revision ${seenRevision}, above ${lease.revision} of this leader: ` +
-    'members may have been rolled back to copies (see docs/operations/rollback.md), or the revision comes from another incarnation of the cluster';
+    'members may have been rolled back to copies (see docs/operations/recovery.md#old-copies-of-the-data-directories), or the revision comes from another incarnation of the cluster';
   log(context, 'warn', text, { by });
 }
 
