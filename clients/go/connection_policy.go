@@ -587,14 +587,19 @@ func (p *connectionPolicy) retry(now time.Duration, c *callState, reason string,
 	// In a rolling restart, the next node may stop during the retry.
 	wasDropped := (reason == noResponse || reason == "SHUTTING_DOWN") && took >= times.FirstAttempt
 	if c.attempts == 1 || wasDropped {
-		pause += p.waiterPause(now, c)
+		pause += p.waiterPause(now, c, reason)
 	}
 	return pause, now+pause+times.MinAttempt <= c.endsAt
 }
 
 // waiterPause leaves the first half of the slack to the holders, because all waiters of a node fail together.
-func (p *connectionPolicy) waiterPause(now time.Duration, c *callState) time.Duration {
-	wanted := c.limits.slack - p.shorterThan(divide(c.limits.slack, 2))
+func (p *connectionPolicy) waiterPause(now time.Duration, c *callState, reason string) time.Duration {
+	spread := divide(c.limits.slack, 2)
+	// A stopping node has dismissed its holders first, so its waiters can use all of the slack.
+	if reason == "SHUTTING_DOWN" {
+		spread = c.limits.slack
+	}
+	wanted := c.limits.slack - p.shorterThan(spread)
 	// The pause ends within the poll's own timeout, so the position is kept.
 	return max(0, min(wanted, c.attemptEnd-now, divide(c.endsAt-now, 2)))
 }

@@ -518,13 +518,15 @@ export class ConnectionPolicy {
 
     // In a rolling restart, the next node may stop during the retry.
     const wasDropped = [NO_RESPONSE, 'SHUTTING_DOWN'].includes(failure.reason) && tookMs >= FIRST_ATTEMPT_MS;
-    if (call.attempts === 1 || wasDropped) pauseMs += this.#waiterPauseMs(nowMs, call);
+    if (call.attempts === 1 || wasDropped) pauseMs += this.#waiterPauseMs(nowMs, call, failure.reason);
     return nowMs + pauseMs + MIN_ATTEMPT_MS <= call.endsAtMs ? pauseMs : undefined;
   }
 
   /** All waiters of a node fail together. They leave the first half of the slack to the holders. */
-  #waiterPauseMs(nowMs: number, { limits, attemptEndMs, endsAtMs }: CallState): number {
-    const wantedMs = limits.slackMs - this.#below(Math.floor(limits.slackMs / 2));
+  #waiterPauseMs(nowMs: number, { limits, attemptEndMs, endsAtMs }: CallState, reason: string): number {
+    // A stopping node has dismissed its holders first, so its waiters can use all of the slack.
+    const spreadMs = reason === 'SHUTTING_DOWN' ? limits.slackMs : Math.floor(limits.slackMs / 2);
+    const wantedMs = limits.slackMs - this.#below(spreadMs);
     // The pause ends within the poll's own timeout, so the position is kept.
     return Math.max(0, Math.min(wantedMs, attemptEndMs - nowMs, Math.floor((endsAtMs - nowMs) / 2)));
   }

@@ -512,12 +512,14 @@ class ConnectionPolicy:
         # In a rolling restart, the next node may stop during the retry.
         was_dropped = reason in (NO_RESPONSE, "SHUTTING_DOWN") and took_ms >= _FIRST_ATTEMPT_MS
         if call.attempts == 1 or was_dropped:
-            pause_ms += self._waiter_pause_ms(now_ms, call)
+            pause_ms += self._waiter_pause_ms(now_ms, call, reason)
         return pause_ms if now_ms + pause_ms + _MIN_ATTEMPT_MS <= call.ends_at_ms else None
 
-    def _waiter_pause_ms(self, now_ms: float, call: CallState) -> float:
+    def _waiter_pause_ms(self, now_ms: float, call: CallState, reason: str) -> float:
         """All waiters of a node fail together. They leave the first half of the slack to the holders."""
-        wanted_ms = call.limits.slack_ms - self._below(call.limits.slack_ms // 2)
+        # A stopping node has dismissed its holders first, so its waiters can use all of the slack.
+        spread_ms = call.limits.slack_ms if reason == "SHUTTING_DOWN" else call.limits.slack_ms // 2
+        wanted_ms = call.limits.slack_ms - self._below(spread_ms)
         # The pause ends within the poll's own timeout, so the position is kept.
         return max(0, min(wanted_ms, call.attempt_end_ms - now_ms, (call.ends_at_ms - now_ms) // 2))
 

@@ -522,13 +522,16 @@ final class ConnectionPolicy {
 
     // In a rolling restart, the next node may stop during the retry.
     boolean wasDropped = (reason.equals(NO_RESPONSE) || reason.equals("SHUTTING_DOWN")) && tookMs >= Times.FIRST_ATTEMPT_MS;
-    if (call.attempts == 1 || wasDropped) pauseMs += waiterPauseMs(nowMs, call);
+    if (call.attempts == 1 || wasDropped) pauseMs += waiterPauseMs(nowMs, call, reason);
     return nowMs + pauseMs + Times.MIN_ATTEMPT_MS <= call.endsAtMs ? OptionalLong.of(pauseMs) : OptionalLong.empty();
   }
 
   /** All waiters of a node fail together. They leave the first half of the slack to the holders. */
-  private long waiterPauseMs(long nowMs, CallState call) {
-    long wantedMs = call.limits.slackMs() - below(call.limits.slackMs() / 2);
+  private long waiterPauseMs(long nowMs, CallState call, String reason) {
+    long slackMs = call.limits.slackMs();
+    // A stopping node has dismissed its holders first, so its waiters can use all of the slack.
+    long spreadMs = reason.equals("SHUTTING_DOWN") ? slackMs : slackMs / 2;
+    long wantedMs = slackMs - below(spreadMs);
     // The pause ends within the poll's own timeout, so the position is kept.
     return Math.max(0, Math.min(wantedMs, Math.min(call.attemptEndMs - nowMs, (call.endsAtMs - nowMs) / 2)));
   }
