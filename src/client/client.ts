@@ -301,7 +301,8 @@ export class Client implements AsyncDisposable {
 
   /**
    * Streams the changes to domains that start with `prefix` (compared as bytes; '' matches all). Each change arrives
-   * once and in order, even if nodes fail. The stream uses its own connection.
+   * once and in order, even if nodes fail. The stream uses its own connection. While nothing changes, it yields
+   * an empty observation at least every ten seconds.
    *
    * To mirror the state, start observing, wait for the first observation, and then call {@link list}. From then on,
    * compare tokens to decide which information is newer.

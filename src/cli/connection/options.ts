@@ -57,7 +57,7 @@ const BEARER_OPTIONS: readonly OptionSpec[] = [
   {
     flag: TOKEN_COMMAND.flag,
     value: 'CMD',
-    about: `shell command that prints a bearer token, and is run again before that bearer token expires (default ${TOKEN_COMMAND.variable})`,
+    about: `shell command that prints a bearer token, and is run again before that bearer token expires; it has no terminal, and its output is never shown (default ${TOKEN_COMMAND.variable})`,
   },
 ];
 

@@ -41,7 +41,12 @@ export const SILENCE_MS = 3 * LIMIT_MS;
 const UNTRANSLATABLE = '22P05';
 const WARNING_INTERVAL_MS = 60_000;
 
-/** Creates a dispatcher for one queue in the pool's database. Throws a TypeError if an option is invalid. */
+/**
+ * Creates a dispatcher for one queue in the pool's database. Throws a TypeError if an option is invalid.
+ *
+ * Payloads of more than 256 KiB are read one at a time on a second connection, so the pool should allow two connections.
+ * They use at most three quarters of the concurrent deliveries, and at most 12, so that they do not delay other messages.
+ */
 export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions): OutboxDispatcher {
   const rules = rulesOf(options);
   const { queue, onParked = warnOfParked(queue), onRetry = warnOfOutage(queue) } = options;

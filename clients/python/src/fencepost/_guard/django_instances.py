@@ -1,6 +1,8 @@
 """Rejects the save of a Django instance from outside the fenced transaction.
 
-Django keeps no list of its instances, so each one records the transaction that has loaded it.
+Django keeps no list of its instances, so each one records the transaction that has loaded it. For that, the first
+guarded block of a process connects to the signals `post_init` and `pre_save`. It also wraps `refresh_from_db`,
+`bulk_update`, `bulk_create` and the iteration over a query's models.
 """
 
 import functools

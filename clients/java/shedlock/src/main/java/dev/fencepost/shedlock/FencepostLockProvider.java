@@ -21,6 +21,12 @@ import org.jspecify.annotations.NullMarked;
  * Backs each ShedLock lock with a lease on {@code Names.encodeDomain("shedlock/" + name)}. {@code lockAtLeastFor} is
  * its minimum hold, up to a day. The lease is renewed until the job ends or {@code lockAtMostFor} has passed.
  * An earlier loss of the lease interrupts the thread that took the lock.
+ *
+ * <p>If {@code LockExtender} extends {@code lockAtLeastFor}, the minimum hold does not change. The provider then keeps
+ * the lease in the background for the added time, which ends early if the client closes.
+ *
+ * <p>Without the Spring Boot starter, declare the provider as a bean of its own, so that Spring closes it. To let running
+ * jobs finish at shutdown, also set {@code spring.task.scheduling.shutdown.await-termination} and its period.
  */
 @NullMarked
 public final class FencepostLockProvider implements LockProvider, ExtensibleLockProvider, AutoCloseable {
