@@ -3,5 +3,6 @@ import { selectionsOf } from './full-run.js';
 import { vitest } from './vitest.js';
 
 const [part = '', selection] = process.argv.slice(2);
-if (selection !== 'tagged' && selection !== 'whole') throw new Error('Usage: test-part.js PART tagged|whole');
+if (selection !== 'tagged' && selection !== 'whole')
+  throw new Error('Usage: node scripts/test/part.js PART tagged|whole');
 process.exit(vitest(selectionsOf(part)[selection], { FENCEPOST_GATE: '0', FENCEPOST_EXTENDED: '1' }));

@@ -146,12 +146,13 @@ describe('the client port', () => {
     atEnd(() => void caller.destroy());
     const [socket] = (await once(listener, 'secured')) as [Socket];
     for (let ping = 0; ping < 5; ping += 1) {
-      vi.advanceTimersByTime(15_000);
+      // A large fleet's idle connection gets a ping after two paces, and has a third for its response.
+      vi.advanceTimersByTime(60_000);
       expect(socket.destroyed).toBe(false);
       caller.write('pong');
       await once(socket, 'data');
     }
-    vi.advanceTimersByTime(40_000);
+    vi.advanceTimersByTime(80_000);
     expect(socket.destroyed).toBe(true);
     await once(socket, 'close');
     expect(vi.getTimerCount()).toBe(0);

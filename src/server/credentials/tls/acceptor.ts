@@ -3,6 +3,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type PeerCertificate, type SecureContext, type TLSSocket } from 'node:tls';
 import { handshakeReason, type TlsError } from '../../../base/handshake.js';
+import { MAX_LONG_POLL_MS } from '../../../base/limits.js';
 import { closeAtExpiry } from '../../transport/certificate-expiry.js';
 import type { Log } from '../../log/log.js';
 import type { Certificates, Port } from './certificates.js';
@@ -12,12 +13,13 @@ const HANDSHAKE_MS = 10_000;
 /** Failed handshakes must not flood the log. Each interval logs one line per host and reason, up to `MAX_REPORTS`. */
 const REPORT_MS = 60_000;
 const MAX_REPORTS = 64;
-/**
- * A connection is dead if this many consecutive checks find no new bytes. Both ports send pings and get a response at
- * least every 15 s. Counting checks instead of elapsed time means that a pause of this process closes no connection.
- */
-const MAX_IDLE_CHECKS = 3;
 const IDLE_CHECK_MS = 10_000;
+/**
+ * A connection is dead if this many consecutive checks find no new bytes. A peer responds to a ping at least every 15 s,
+ * and a client of a large fleet within three paces. Counting checks instead of elapsed time means that a pause of this process
+ * closes no connection.
+ */
+const MAX_IDLE_CHECKS: Readonly<Record<Port, number>> = { peer: 3, client: (3 * MAX_LONG_POLL_MS) / IDLE_CHECK_MS + 1 };
 
 /** No public API leads from a TLS socket to the underlying TCP socket. */
 type AcceptedSocket = TLSSocket & { readonly _parent?: Socket };
@@ -69,7 +71,7 @@ export function createAcceptor(
     socket.on('error', () => undefined);
     socket.disableRenegotiation();
     // HTTP/1.1 has no pings, so a client that reads a watch sends nothing.
-    if (protocol === 'h2') closeWhenDead(socket);
+    if (protocol === 'h2') closeWhenDead(socket, MAX_IDLE_CHECKS[certificates.port]);
     const certificate = socket.getPeerCertificate(true);
     // grpc-js reads the certificate on every call, and Node.js would parse and hash it each time.
     socket.getPeerCertificate = () => certificate;
@@ -101,13 +103,13 @@ export function createAcceptor(
  * If a client disappears during a write, HTTP/2 over TLS may wait for that write forever (seen on Node.js 20). The
  * socket then gets no event and keeps its file descriptor, even after gRPC has destroyed the session.
  */
-function closeWhenDead(socket: Socket): void {
+function closeWhenDead(socket: Socket, maxIdleChecks: number): void {
   let read = 0;
   let idleChecks = 0;
   const timer = setInterval(() => {
     idleChecks = socket.bytesRead === read ? idleChecks + 1 : 0;
     read = socket.bytesRead;
-    if (idleChecks === MAX_IDLE_CHECKS) socket.destroy();
+    if (idleChecks === maxIdleChecks) socket.destroy();
   }, IDLE_CHECK_MS).unref();
   socket.once('close', () => {
     clearInterval(timer);

@@ -13,7 +13,7 @@ import { failureReply } from './codec.js';
 
 /** The connect timeout in milliseconds, as in `src/client/rpc/connection.ts`. */
 const CONNECT_MS = 1_000;
-/** The longest time a node needs to notice a dead connection, in milliseconds (`src/server/api/grpc/server.ts`). */
+/** The longest time a node with few clients needs to notice a dead connection, in milliseconds (`src/server/api/grpc/keepalive.ts`). */
 const KEEP_ALIVE_MS = 15_000;
 
 /** Returns the watch factory of one process. Each stream buffers `window` messages. */
