@@ -79,6 +79,8 @@ export const NODE_CHECKS_PER_SECOND = (1_000 * NODE_LARGE_FLEET) / CROWDED_PACE_
 export const NODE_POLLS_PER_SECOND = 0.6 * NODE_LARGE_FLEET;
 /** A leader waits for its quorum for one more election timeout with each of this many open calls. */
 export const NODE_CALLS_PER_QUORUM_TIMEOUT = 4 * NODE_LARGE_FLEET;
+/** A node tolerates pauses of one more election timeout with each of this many clients. */
+export const NODE_CLIENTS_PER_PAUSE_TIMEOUT = 4 * NODE_LARGE_FLEET;
 
 // Liveness checks
 

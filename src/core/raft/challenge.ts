@@ -14,7 +14,7 @@ import type { PreVoteReply } from './types.js';
 const SLOW_PAUSES = 4;
 
 /** Starts a poll of the voters when one is due, for as long as this follower doubts its leader. */
-export function tickChallenge(raft: Raft, pauseTicks: number): void {
+export function tickChallenge(raft: Raft): void {
   const { challenge, leader, options, ticks } = raft;
   const hasDoubts = doubtsLeader(raft);
   if (leader !== undefined) {
@@ -27,7 +27,7 @@ export function tickChallenge(raft: Raft, pauseTicks: number): void {
   }
   // A leader reports that it is stuck only after its own longer wait, so its followers add just one pause.
   const pauses = raft.paths.get(leader.node) === 'late' ? SLOW_PAUSES : 1;
-  challenge.dueAt ??= ticks + staggerTicks(raft, leader) + pauses * pauseTicks;
+  challenge.dueAt ??= ticks + staggerTicks(raft, leader) + pauses * raft.timer.pauseTicks;
   if (ticks < challenge.dueAt || !mayCampaign(raft)) return;
   // The other followers may come to doubt the leader a little later.
   challenge.dueAt = ticks + Math.ceil(options.electionMinTicks / 2);

@@ -18,13 +18,13 @@ const EARLY_CAMPAIGN_GAP = 10;
 const MAX_LATE_ATTEMPTS = 4;
 
 /** Advances the timers of a follower or candidate. Campaigns when the election timeout or an early campaign is due. */
-export function tickElection(raft: Raft, pauseTicks: number): void {
+export function tickElection(raft: Raft): void {
   const { timer, early } = raft;
   assert(raft.role.type !== 'leader', 'a leader ticked its election timer');
   timer.elapsed++;
   // A leader whose process has exited is not pausing.
   const leaderMayPause = raft.leader !== undefined && timer.heardAt !== undefined;
-  if (timer.elapsed >= timer.timeout * backoff(raft) + (leaderMayPause ? pauseTicks : 0)) {
+  if (timer.elapsed >= timer.timeout * backoff(raft) + (leaderMayPause ? timer.pauseTicks : 0)) {
     if (mayCampaign(raft)) startPreVote(raft, false);
     else {
       // The leader has timed out even though this node cannot campaign. A voter tries again on the next tick.

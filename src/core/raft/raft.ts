@@ -56,7 +56,14 @@ export function createRaft(options: RaftOptions, restored: Restored): Raft {
     applied: snapshot.index,
     snapshot,
     persistence: createPersistence(lastIndexOf(log), hard.term),
-    timer: { elapsed: 0, terms: 0, electionAt: 0, timeout: drawTimeout(random, options), heardAt: undefined },
+    timer: {
+      elapsed: 0,
+      terms: 0,
+      electionAt: 0,
+      timeout: drawTimeout(random, options),
+      heardAt: undefined,
+      pauseTicks: 0,
+    },
     early: { dueAt: undefined, term: undefined, lastAt: undefined },
     challenge: {
       isLeaderStuck: false,

@@ -55,11 +55,11 @@ export function hearLeader(raft: Raft, leader: Member): void {
 
 /**
  * Leader stickiness: true if this node is the leader, or has heard from one within the minimum election timeout and does
- * not doubt it.
+ * not doubt it. A tolerated pause adds to that time, or the least patient follower would decide when the leader is replaced.
  */
 export function isSticky(raft: Raft): boolean {
   if (raft.role.type === 'leader') return true;
   if (doubtsLeader(raft)) return false;
-  const { heardAt } = raft.timer;
-  return heardAt !== undefined && raft.ticks - heardAt < raft.options.electionMinTicks;
+  const { heardAt, pauseTicks } = raft.timer;
+  return heardAt !== undefined && raft.ticks - heardAt < raft.options.electionMinTicks + pauseTicks;
 }

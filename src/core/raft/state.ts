@@ -109,6 +109,8 @@ export interface Timer {
   terms: number;
   /** The tick of the current leader's last message. Undefined if there was none, or if its process has exited. */
   heardAt: number | undefined;
+  /** A healthy leader may pause for this long. */
+  pauseTicks: number;
 }
 
 /** Schedules and rate-limits the early campaigns that follow `peerDown`. */

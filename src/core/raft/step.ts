@@ -35,9 +35,10 @@ function dispatch(raft: Raft, input: Input): void {
   switch (input.type) {
     case 'tick':
       raft.ticks++;
+      if (input.pauseTicks !== undefined) raft.timer.pauseTicks = input.pauseTicks;
       if (raft.role.type === 'leader') tickLeader(raft, raft.role, input.quorumTimeouts ?? 1);
-      else tickElection(raft, input.pauseTicks ?? 0);
-      tickChallenge(raft, input.pauseTicks ?? 0);
+      else tickElection(raft);
+      tickChallenge(raft);
       return;
     case 'message':
       receive(raft, input.message);

@@ -261,7 +261,7 @@ export type Input =
       readonly type: 'tick';
       /** A leader waits for its quorum for this many minimum election timeouts, by default for one. */
       readonly quorumTimeouts?: number;
-      /** A healthy leader may pause for this many ticks, so its followers wait longer. The default is 0. */
+      /** A healthy leader may pause for this many ticks, so its followers wait longer. The default is the last value. */
       readonly pauseTicks?: number;
     }
   | { readonly type: 'message'; readonly message: Message }

@@ -109,8 +109,10 @@ export function createReplica(
       resumeReads(context);
       let ticked = false;
       for (const event of events) {
-        if (event.type === 'tick') ticked = true;
-        else handleEvent(context, event);
+        if (event.type === 'tick') {
+          ticked = true;
+          if (event.clients !== undefined) context.health.watchdog.clients = event.clients;
+        } else handleEvent(context, event);
       }
       if (ticked) tick(context);
       finishStep(context);

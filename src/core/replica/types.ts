@@ -127,7 +127,8 @@ export type StoreReport =
 /** An input to the replica. */
 export type Event =
   | StoreReport
-  | { readonly type: 'tick' }
+  /** `clients` estimates how many clients this node has now. */
+  | { readonly type: 'tick'; readonly clients?: number }
   /** A Raft message. The transport has checked the cluster name, the incarnation and the sender's node id. */
   | { readonly type: 'message'; readonly message: Message }
   /** A client's call. `timeoutMs` is the time until its deadline. It gets one `answer` effect. */

@@ -16,8 +16,8 @@ import { Pipelines } from './pipeline/service.js';
 
 /** Serves the clients of one node. */
 export interface ClientServer {
-  /** The bytes that the node currently holds for all client connections. */
-  readonly backlog: BacklogBytes;
+  /** The bytes that the node currently holds for all client connections, and the number of its clients. */
+  readonly backlog: BacklogBytes & Pick<Backlog, 'clients'>;
   /** Adds the backup service. Call it once, before `listen`. */
   serveBackups(source: BackupSource): void;
   /** Adds the API port, and returns it for the caller to `listen` on. `close` closes it too. Call it once. */

@@ -399,7 +399,8 @@ export class Node {
     const running = { context: replica.context, dispatch };
     this.#monitor.attach(running, this.#transport.monitor, this.#retire.bind(this), this.#config);
     const now = (): number => this.#ports.time().nowMs;
-    const ticker = startTicker(replica, { now, dispatch, fired: this.#monitor.loopDelay });
+    const clients = (): number => this.#server.backlog.clients;
+    const ticker = startTicker(replica, { now, dispatch, clients, fired: this.#monitor.loopDelay });
     const scheduleTurn = yieldingToAccepts(
       () => this.#server.accepted(),
       () => performance.now(),

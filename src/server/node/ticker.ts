@@ -12,6 +12,8 @@ export interface TickerPorts {
   /** Reads the monotonic clock, in milliseconds. */
   readonly now: () => number;
   readonly dispatch: (event: Event) => void;
+  /** Estimates the number of the node's clients. */
+  readonly clients: () => number;
   /** Reports how late the timer fired. */
   readonly fired: (lateMs: number) => void;
 }
@@ -29,7 +31,7 @@ export interface Ticker {
  * Node.js runs due timers before it reads pending input. A late tick is therefore deferred until after the poll phase,
  * so that the node reads a heartbeat that is already in the socket before it starts an election.
  */
-export function startTicker(replica: SleepingReplica, { now, dispatch, fired }: TickerPorts): Ticker {
+export function startTicker(replica: SleepingReplica, { now, dispatch, clients, fired }: TickerPorts): Ticker {
   const { context } = replica;
   const { tickMs } = context.options;
   let timer: NodeJS.Timeout | undefined;
@@ -49,8 +51,9 @@ export function startTicker(replica: SleepingReplica, { now, dispatch, fired }: 
     // The tick's step sets the next timer. Node.js would wake up for one that is set here, even after it is cleared.
     dueAt = now() + tickMs;
     fired(lateMs);
-    if (lateMs > LATE_MS) setImmediate(dispatch, { type: 'tick' });
-    else dispatch({ type: 'tick' });
+    const tick = { type: 'tick', clients: clients() } as const;
+    if (lateMs > LATE_MS) setImmediate(dispatch, tick);
+    else dispatch(tick);
   }
 
   const step: Replica['step'] = (time, events) => {

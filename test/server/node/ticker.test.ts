@@ -31,7 +31,7 @@ async function drive(role: 'leader' | 'follower', sleeps: boolean) {
       actions.push(`${Math.floor(now() / TICK_MS)} ${effect.type === 'send' ? effect.message.type : effect.type}`);
   };
   const driven: SleepingReplica = sleeps ? replica : { ...replica, idleMs: () => 0 };
-  const ticker = startTicker(driven, { now, dispatch, fired: (ms) => delays.push(ms) });
+  const ticker = startTicker(driven, { now, dispatch, clients: () => 7, fired: (ms) => delays.push(ms) });
   const { self } = replica.context.options;
   const { term } = replica.context.raft.hard;
   /** Delivers what a healthy peer sends. */
@@ -139,4 +139,10 @@ describe('a sleeping replica', () => {
     driven.dispatch({ type: 'tick' });
     expect(vi.getTimerCount()).toBe(0);
   });
+});
+
+it("tells the replica the number of the node's clients", async () => {
+  const { ticker } = await drive('follower', true);
+  vi.advanceTimersByTime(200);
+  expect(ticker.replica.context.health.watchdog.clients).toBe(7);
 });

@@ -10,6 +10,8 @@ interface WatchdogState {
   lastWriteMs: number;
   lastStepAt: number | undefined;
   stalled: boolean;
+  /** The number of this node's clients, as of the last tick that has reported it. */
+  clients: number;
 }
 
 /** What a leader knows of one member's disk. */
@@ -57,7 +59,7 @@ export interface HealthState {
 
 export function createState(): HealthState {
   return {
-    watchdog: { writes: new Map(), lastWriteMs: 0, lastStepAt: undefined, stalled: false, slow: undefined },
+    watchdog: { writes: new Map(), lastWriteMs: 0, lastStepAt: undefined, stalled: false, slow: undefined, clients: 0 },
     diskTest: { term: -1, asked: 0, askedAt: 0, pending: undefined, passed: undefined, reports: new Map() },
     isDraining: false,
     diskFree: undefined,

@@ -2,7 +2,7 @@
  * Measures writes, and the gaps between steps. A gap that exceeds the maximum election timeout is a stall, at which a leader
  * steps down. The leader of a large fleet or a large state outlasts a longer gap; see {@link quorumTimeouts}.
  */
-import { NODE_CALLS_PER_QUORUM_TIMEOUT } from '../../../base/protocol-times.js';
+import { NODE_CALLS_PER_QUORUM_TIMEOUT, NODE_CLIENTS_PER_PAUSE_TIMEOUT } from '../../../base/protocol-times.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
 import { type Context, log } from '../state.js';
@@ -19,12 +19,13 @@ const BYTES_PER_PAUSE_TIMEOUT = 128 * 1024 * 1024;
 
 /**
  * Returns the milliseconds for which a garbage collection may pause a healthy member, beyond the usual timeouts. An election
- * would only lengthen that pause, because the new leader must create a timer for each lease. All members have the same state,
- * so they all wait alike.
+ * would only lengthen that pause, because the new leader must create a timer for each lease, and receive every open call again.
+ * A follower assumes that the leader has as many clients as it has itself.
  */
-export function pauseMs({ lease, options }: Context): number {
-  const timeouts = Math.floor(lease.footprint / BYTES_PER_PAUSE_TIMEOUT);
-  return Math.min(timeouts, MAX_QUORUM_TIMEOUTS - 1) * options.electionMinMs;
+export function pauseMs({ health, lease, options }: Context): number {
+  const forState = Math.floor(lease.footprint / BYTES_PER_PAUSE_TIMEOUT);
+  const forClients = Math.floor(health.watchdog.clients / NODE_CLIENTS_PER_PAUSE_TIMEOUT);
+  return Math.min(Math.max(forState, forClients), MAX_QUORUM_TIMEOUTS - 1) * options.electionMinMs;
 }
 
 /**
@@ -38,8 +39,8 @@ export function quorumTimeouts(context: Context): number {
   // A new leader has not got the waiters' calls yet.
   const calls = Math.max(countRequests(leadership), lease.counts.waiters);
   const forCalls = Math.floor(calls / NODE_CALLS_PER_QUORUM_TIMEOUT);
-  const forState = pauseMs(context) / options.electionMinMs;
-  return Math.min(1 + Math.max(forCalls, forState), MAX_QUORUM_TIMEOUTS);
+  const forPause = pauseMs(context) / options.electionMinMs;
+  return Math.min(1 + Math.max(forCalls, forPause), MAX_QUORUM_TIMEOUTS);
 }
 
 /** Records that a write is in flight, unless that is known. */

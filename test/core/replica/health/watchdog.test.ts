@@ -39,8 +39,30 @@ async function withState(mib: number) {
   for (const node of [leader, ...followers]) cluster.replica(node).context.lease.footprint += mib * 2 ** 20;
   const termOf = (node: typeof leader) => cluster.replica(node).context.raft.hard.term;
   const term = termOf(leader);
-  return { cluster, leader, hasElected: () => followers.some((node) => termOf(node) > term) };
+  return { cluster, leader, followers, hasElected: () => followers.some((node) => termOf(node) > term) };
 }
+
+it.for([
+  { clients: [900, 900, 900], pauseMs: 1_500, elects: true },
+  { clients: [3_300, 3_300, 3_300], pauseMs: 1_500, elects: false },
+  // A follower that has just restarted has no clients yet.
+  { clients: [5_000, 5_000, 0], pauseMs: 2_500, elects: false },
+  { clients: [50_000, 50_000, 0], pauseMs: 5_000, elects: true },
+])(
+  'with $clients clients, a pause of $pauseMs ms causes an election: $elects',
+  async ({ clients, pauseMs, elects }) => {
+    const { cluster, leader, followers, hasElected } = await withState(0);
+    for (const [at, node] of [leader, ...followers].entries())
+      cluster.node(node).dispatch([{ type: 'tick', clients: clients[at] ?? 0 }]);
+    await cluster.run(100);
+    cluster.pause(leader);
+    await cluster.run(pauseMs);
+    expect(hasElected()).toBe(elects);
+    cluster.resume(leader);
+    await cluster.run(5_000);
+    expect(hasElected()).toBe(elects);
+  },
+);
 
 it.for([
   { mib: 100, pauseMs: 1_500, elects: true },
