@@ -10,11 +10,8 @@ import { countVotes } from './quorum.js';
 import type { Raft } from './state.js';
 import type { PreVoteReply } from './types.js';
 
-/** A garbage collection slows a node for about this many times as long as it pauses the node. */
-const SLOW_PAUSES = 4;
-
 /** Starts a poll of the voters when one is due, for as long as this follower doubts its leader. */
-export function tickChallenge(raft: Raft): void {
+export function tickChallenge(raft: Raft, slowTicks: number): void {
   const { challenge, leader, options, ticks } = raft;
   const hasDoubts = doubtsLeader(raft);
   if (leader !== undefined) {
@@ -22,12 +19,13 @@ export function tickChallenge(raft: Raft): void {
     challenge.doubted = hasDoubts ? leader.node : undefined;
   }
   if (leader === undefined || !hasDoubts) {
-    challenge.dueAt = challenge.poll = undefined;
+    challenge.doubtedAt = challenge.dueAt = challenge.poll = undefined;
     return;
   }
+  challenge.doubtedAt ??= ticks;
   // A leader reports that it is stuck only after its own longer wait, so its followers add just one pause.
-  const pauses = raft.paths.get(leader.node) === 'late' ? SLOW_PAUSES : 1;
-  challenge.dueAt ??= ticks + staggerTicks(raft, leader) + pauses * raft.timer.pauseTicks;
+  const waitTicks = raft.paths.get(leader.node) === 'late' ? slowTicks : raft.timer.pauseTicks;
+  challenge.dueAt ??= ticks + staggerTicks(raft, leader) + waitTicks;
   if (ticks < challenge.dueAt || !mayCampaign(raft)) return;
   // The other followers may come to doubt the leader a little later.
   challenge.dueAt = ticks + Math.ceil(options.electionMinTicks / 2);

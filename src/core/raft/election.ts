@@ -138,11 +138,13 @@ function rejectUnlisted(raft: Raft, from: Member): boolean {
   return true;
 }
 
-/** Replies whether this member would grant its vote, without changing any state (Raft thesis §9.6). */
+/** Replies whether this member would grant its vote, without changing its term or its vote (Raft thesis §9.6). */
 export function onPreVote(raft: Raft, message: PreVote): void {
   if (rejectUnlisted(raft, message.from)) return;
   raft.challenge.heardAt = raft.ticks;
   const { term } = raft.hard;
+  // A leader that campaigns has stepped down, so it is no use to wait for the end of its pause.
+  if (message.term > term && sameMember(raft.leader, message.from)) raft.timer.heardAt = undefined;
   const wantsLeader = !isSticky(raft) && !isShunned(raft, message.from.node);
   const granted = message.term > term && wantsLeader && isUpToDate(message.last, lastPosition(raft.log));
   const { from: to, attempt } = message;

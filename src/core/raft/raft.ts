@@ -68,6 +68,7 @@ export function createRaft(options: RaftOptions, restored: Restored): Raft {
     challenge: {
       isLeaderStuck: false,
       heardAt: -Infinity,
+      doubtedAt: undefined,
       dueAt: undefined,
       poll: undefined,
       ledAt: 0,

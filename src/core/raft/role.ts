@@ -59,7 +59,10 @@ export function hearLeader(raft: Raft, leader: Member): void {
  */
 export function isSticky(raft: Raft): boolean {
   if (raft.role.type === 'leader') return true;
-  if (doubtsLeader(raft)) return false;
   const { heardAt, pauseTicks } = raft.timer;
+  const { isLeaderStuck, doubtedAt = raft.ticks } = raft.challenge;
+  // A pause also makes the leader's large messages late.
+  const mayBePause = !isLeaderStuck && raft.ticks - doubtedAt < pauseTicks;
+  if (doubtsLeader(raft) && !mayBePause) return false;
   return heardAt !== undefined && raft.ticks - heardAt < raft.options.electionMinTicks + pauseTicks;
 }

@@ -107,7 +107,7 @@ export interface Timer {
   timeout: number;
   /** The number of terms that this member has entered since its backoff last ended; see `backoff.ts`. */
   terms: number;
-  /** The tick of the current leader's last message. Undefined if there was none, or if its process has exited. */
+  /** The tick of the current leader's last message. Undefined if there was none, or if it has exited or stepped down. */
   heardAt: number | undefined;
   /** A healthy leader may pause for this long. */
   pauseTicks: number;
@@ -129,6 +129,8 @@ export interface Challenge {
   isLeaderStuck: boolean;
   /** The last tick at which another member asked for a pre-vote. */
   heardAt: number;
+  /** The tick at which the current doubt began. */
+  doubtedAt: number | undefined;
   /** The tick at which the next poll is due. */
   dueAt: number | undefined;
   /** The latest pre-vote. */

@@ -38,7 +38,7 @@ function dispatch(raft: Raft, input: Input): void {
       if (input.pauseTicks !== undefined) raft.timer.pauseTicks = input.pauseTicks;
       if (raft.role.type === 'leader') tickLeader(raft, raft.role, input.quorumTimeouts ?? 1);
       else tickElection(raft);
-      tickChallenge(raft);
+      tickChallenge(raft, input.slowTicks ?? 0);
       return;
     case 'message':
       receive(raft, input.message);

@@ -203,7 +203,7 @@ export interface RaftOptions {
   /** The interval between a leader's heartbeats. */
   readonly heartbeatTicks: number;
   /**
-   * The minimum election timeout. It is also the window of check-quorum and of leader stickiness. Too low a value
+   * The minimum election timeout. It is also the shortest window of check-quorum and of leader stickiness. Too low a value
    * causes elections under load.
    */
   readonly electionMinTicks: number;
@@ -263,6 +263,8 @@ export type Input =
       readonly quorumTimeouts?: number;
       /** A healthy leader may pause for this many ticks, so its followers wait longer. The default is the last value. */
       readonly pauseTicks?: number;
+      /** The large messages of a healthy leader may be late for this many ticks. The default is 0. */
+      readonly slowTicks?: number;
     }
   | { readonly type: 'message'; readonly message: Message }
   | {

@@ -16,7 +16,7 @@ import { diskTestWritten, noteDiskReport, noteDiskTest, withDiskTest } from './h
 import { reportServing, startStopping, stopWhenIdle } from './health/serving.js';
 import { startDraining } from './health/state.js';
 import { withAilment } from './health/verdicts.js';
-import { pauseMs, quorumTimeouts, watchLoop, writeEnded, writeStarted } from './health/watchdog.js';
+import { pauseMs, quorumTimeouts, slowMs, watchLoop, writeEnded, writeStarted } from './health/watchdog.js';
 import { idleMs, skipIdleTicks } from './idle.js';
 import { serveWaiting } from './leader/dispatch.js';
 import { roundConfirmed } from './leader/propose.js';
@@ -263,7 +263,8 @@ function tick(context: Context): void {
       ? time.nowMs
       : (context.lastTickAt ?? time.nowMs - options.tickMs) + ticks * options.tickMs;
   const pauseTicks = Math.ceil(pauseMs(context) / options.tickMs);
-  const input = { type: 'tick', quorumTimeouts: quorumTimeouts(context), pauseTicks } as const;
+  const slowTicks = Math.ceil(slowMs(context) / options.tickMs);
+  const input = { type: 'tick', quorumTimeouts: quorumTimeouts(context), pauseTicks, slowTicks } as const;
   for (let i = 0; i < ticks; i++) handle(context, step(context.raft, input));
   for (const part of PARTS) part.tick?.(context, handle);
 }

@@ -98,7 +98,7 @@ describe('a follower whose leader may pause', () => {
   function ticksUntilPreVote(core: Core, ...messages: Message[]): number {
     for (let ticks = 1; ticks < 10 * pauseTicks; ticks++) {
       for (const message of messages) core.receive(message);
-      if (only(core.feed({ type: 'tick', pauseTicks }), 'preVote').length > 0) return ticks;
+      if (only(core.feed({ type: 'tick', pauseTicks, slowTicks: 4 * pauseTicks }), 'preVote').length > 0) return ticks;
     }
     return Infinity;
   }
@@ -113,6 +113,33 @@ describe('a follower whose leader may pause', () => {
     const core = follower('steady', 'steady');
     core.feed({ type: 'peerDown', leader: A, term: 1 });
     expect(ticksUntilPreVote(core)).toBeLessThan(core.raft.options.electionMinTicks);
+  });
+
+  function wait(core: Core, ticks: number): void {
+    for (let tick = 0; tick < ticks; tick++) core.feed({ type: 'tick', pauseTicks, slowTicks: 4 * pauseTicks });
+  }
+
+  function grantsPreVote(core: Core, from: Member, term = 2): boolean {
+    const sent = core.receive({ type: 'preVote', from, to: B, term, last: { index: 99, term: 1 }, attempt: 1 });
+    return only([...sent, ...core.flush()], 'preVoteReply').some(({ granted }) => granted);
+  }
+
+  it.for(['steady', 'late'] as const)('supports no other candidate during the pause, with a %s path', (path) => {
+    const core = follower('steady', 'steady');
+    core.feed({ type: 'path', node: A.node, state: path });
+    wait(core, pauseTicks - 1);
+    expect(grantsPreVote(core, C)).toBe(false);
+    wait(core, core.raft.options.electionMinTicks);
+    expect(grantsPreVote(core, C)).toBe(true);
+  });
+
+  it('does not wait for a leader that has stepped down', () => {
+    const core = follower('steady', 'steady');
+    wait(core, 1);
+    // This request is left over from the campaign that made A the leader.
+    expect(grantsPreVote(core, A, 1)).toBe(false);
+    expect(grantsPreVote(core, C)).toBe(false);
+    expect(grantsPreVote(core, A)).toBe(true);
   });
 
   it.each([

@@ -16,16 +16,30 @@ const SLOW_ALARM_MS = 60_000;
 const MAX_QUORUM_TIMEOUTS = 8;
 /** On a slow host, a full garbage collection takes about one election timeout for each of this many bytes of state. */
 const BYTES_PER_PAUSE_TIMEOUT = 128 * 1024 * 1024;
+/** The collection of a large state slows a node for about this many times as long as it pauses the node. */
+const SLOW_PAUSES = 4;
 
 /**
  * Returns the milliseconds for which a garbage collection may pause a healthy member, beyond the usual timeouts. An election
  * would only lengthen that pause, because the new leader must create a timer for each lease, and receive every open call again.
  * A follower assumes that the leader has as many clients as it has itself.
  */
-export function pauseMs({ health, lease, options }: Context): number {
-  const forState = Math.floor(lease.footprint / BYTES_PER_PAUSE_TIMEOUT);
-  const forClients = Math.floor(health.watchdog.clients / NODE_CLIENTS_PER_PAUSE_TIMEOUT);
-  return Math.min(Math.max(forState, forClients), MAX_QUORUM_TIMEOUTS - 1) * options.electionMinMs;
+export function pauseMs(context: Context): number {
+  const forClients = timeoutsMs(context, context.health.watchdog.clients / NODE_CLIENTS_PER_PAUSE_TIMEOUT);
+  return Math.max(statePauseMs(context), forClients);
+}
+
+/** Returns the milliseconds for which the large messages of a healthy leader may be late. */
+export function slowMs(context: Context): number {
+  return Math.max(SLOW_PAUSES * statePauseMs(context), pauseMs(context));
+}
+
+function statePauseMs(context: Context): number {
+  return timeoutsMs(context, context.lease.footprint / BYTES_PER_PAUSE_TIMEOUT);
+}
+
+function timeoutsMs({ options }: Context, timeouts: number): number {
+  return Math.min(Math.floor(timeouts), MAX_QUORUM_TIMEOUTS - 1) * options.electionMinMs;
 }
 
 /**
