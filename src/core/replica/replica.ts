@@ -16,7 +16,15 @@ import { diskTestWritten, noteDiskReport, noteDiskTest, withDiskTest } from './h
 import { reportServing, startStopping, stopWhenIdle } from './health/serving.js';
 import { startDraining } from './health/state.js';
 import { withAilment } from './health/verdicts.js';
-import { pauseMs, quorumTimeouts, slowMs, watchLoop, writeEnded, writeStarted } from './health/watchdog.js';
+import {
+  countClients,
+  pauseMs,
+  quorumTimeouts,
+  slowMs,
+  watchLoop,
+  writeEnded,
+  writeStarted,
+} from './health/watchdog.js';
 import { idleMs, skipIdleTicks } from './idle.js';
 import { serveWaiting } from './leader/dispatch.js';
 import { roundConfirmed } from './leader/propose.js';
@@ -111,7 +119,7 @@ export function createReplica(
       for (const event of events) {
         if (event.type === 'tick') {
           ticked = true;
-          if (event.clients !== undefined) context.health.watchdog.clients = event.clients;
+          if (event.clients !== undefined) countClients(context, event.clients);
         } else handleEvent(context, event);
       }
       if (ticked) tick(context);

@@ -57,6 +57,11 @@ export function quorumTimeouts(context: Context): number {
   return Math.min(1 + Math.max(forCalls, forPause), MAX_QUORUM_TIMEOUTS);
 }
 
+/** Records how many clients this node has. */
+export function countClients({ health }: Context, clients: number): void {
+  health.watchdog.clients = clients;
+}
+
 /** Records that a write is in flight, unless that is known. */
 export function writeStarted({ health: { watchdog }, time }: Context, name: string): void {
   if (!watchdog.writes.has(name)) watchdog.writes.set(name, time.nowMs);
