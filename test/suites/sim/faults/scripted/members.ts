@@ -40,6 +40,20 @@ export const MEMBER_SCENARIOS: readonly Scenario[] = [
       leader.kill({ lose: 'unsynced', inFlight: 'lost' });
     },
   },
+  {
+    // Without force, a leader would first transfer its leadership, and never lead a configuration that lacks it.
+    name: 'leader removed by force',
+    overrides: () => ONE_MEMBER_AND_A_SPARE,
+    async run(stage, leader) {
+      const voter = await addVoter(stage, leader);
+      await beginRemoval(stage, leader, leader, true);
+      await stage.step(leader, ({ context }) => membershipOf(context.raft).configuration.outgoing.length === 0);
+      stage.partition([leader], [voter]);
+      await stage.fillLog(leader, 2);
+      await stage.settle();
+      stage.world.network.heal();
+    },
+  },
 ];
 
 async function addVoter(stage: Stage, leader: SimMember): Promise<SimMember> {
@@ -50,8 +64,8 @@ async function addVoter(stage: Stage, leader: SimMember): Promise<SimMember> {
 }
 
 /** Resolves as soon as the leader has appended the joint configuration. */
-function beginRemoval(stage: Stage, leader: SimMember, { node }: SimMember): Promise<void> {
-  stage.begin(stage.call(leader, callOf({ type: 'remove', node })));
+function beginRemoval(stage: Stage, leader: SimMember, { node }: SimMember, force = false): Promise<void> {
+  stage.begin(stage.call(leader, callOf({ type: 'remove', node }, force)));
   return stage.step(leader, ({ context }) => membershipOf(context.raft).configuration.outgoing.length > 0);
 }
 
@@ -64,6 +78,6 @@ export async function complete(stage: Stage, leader: SimMember, change: MemberCh
   }
 }
 
-function callOf(change: MemberChange): Call {
-  return { type: 'changeMembers', change, force: false };
+function callOf(change: MemberChange, force = false): Call {
+  return { type: 'changeMembers', change, force };
 }
