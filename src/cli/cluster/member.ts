@@ -71,7 +71,8 @@ export const spec: CommandSpec = {
     {
       name: 'can-stop',
       operands: '<node>',
-      about: 'check that a majority of the voters works without this member. It changes nothing.',
+      about:
+        'check that a majority of the voters works without this member. It changes nothing. --json prints the fields canStop and reason.',
       takes: (flag) => flag !== 'force',
     },
   ],

@@ -61,7 +61,7 @@ export const spec: CommandSpec = {
     ...CLUSTER_OPTIONS,
   ],
   notes: `Lists the domains and semaphore slots that are held, are in a cool-down or have waiters. --json prints one line for
-each.
+each. With --details, that line gains the fields principal, ageMs, longestWaitMs, possibleDeadlock and holderWaitsFor.
 
 A principal is the identity under which a holder called the cluster. A lifeline is a connection that a holder with
 --crash-grace keeps open, so that the cluster notices when the holder dies.`,

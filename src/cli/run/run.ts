@@ -21,7 +21,8 @@ FENCING_TOKEN, FENCING_CLUSTER, FENCING_ISSUER and FENCING_INCARNATION. The last
 guard. The command must pass the token to every resource that it changes. The lease is released when the command and
 its descendants have exited. These signals are forwarded to them:
 ${FORWARDED.join(', ')}.
-On Linux, the command keeps the terminal and the open file descriptors. Under nohup, it survives a hang-up.
+On Linux, the command keeps the terminal and the open file descriptors, but npx does not pass descriptors on.
+Under nohup, the command survives a hang-up.
 
 With --fence, a command that writes to PostgreSQL needs no change. It gets the lease in PGOPTIONS, and each table
 that you have protected with "fencepost fence migrate --protect" checks the token on every write. The command

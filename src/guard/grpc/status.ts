@@ -25,7 +25,10 @@ export class GrpcRefusalError extends Error {
   readonly code: number;
   /** The status message that the client receives. */
   readonly details: string;
-  /** The trailers. `grpc-status-details-bin` contains a `google.rpc.ErrorInfo` with the reason. */
+  /**
+   * The trailers. `grpc-status-details-bin` contains a `google.rpc.ErrorInfo` with the reason and the domain `fencepost`. For a
+   * rejected lease, its metadata has the call's domains under `domain` and their tokens under `presented`, separated by commas.
+   */
   readonly metadata: Metadata;
 
   constructor(code: number, details: string, metadata: Metadata) {

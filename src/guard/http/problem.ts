@@ -11,7 +11,10 @@ export interface HttpProblem {
   /** 400, 404, 409, 412 or 428. */
   readonly status: number;
   readonly headers: Readonly<Record<'Content-Type' | 'Cache-Control', string>>;
-  /** The problem document as JSON. */
+  /**
+   * The problem document as JSON. Its member `presented` lists the request's leases, and `detail` explains the rejection.
+   * Depending on the `type`, it also has `fence`, `required`, `faults` or `attempts`. Tokens are decimal strings.
+   */
   readonly body: string;
 }
 
