@@ -4,6 +4,7 @@ import { loadBearerToken, saveBearerToken } from './bearer-token.js';
 import { hashOf, parseRoute } from './model/route.js';
 import { Session } from './model/session.js';
 import { leaderOf } from './model/cluster.js';
+import { loadPages, savePages } from './saved-pages.js';
 import { renderCharts, trackChartPointer } from './views/charts.js';
 import { renderCluster } from './views/cluster.js';
 import { renderDeadlocks } from './views/deadlocks.js';
@@ -15,7 +16,7 @@ import { renderLeases } from './views/leases.js';
 import { renderMissedWork } from './views/missed-work.js';
 import { sentence, userText } from './views/parts.js';
 import { renderSchedules } from './views/schedules.js';
-import { fillWhoHeld, submitWhoHeld } from './views/who-held.js';
+import { fillWhoHeld, placeWhoHeld, submitWhoHeld } from './views/who-held.js';
 
 /** The page is drawn at most this often, however many events arrive. */
 const DRAW_EVERY_MS = 100;
@@ -35,11 +36,13 @@ bearer.disabled = !isSecureContext;
 let drawTimer: number | undefined;
 let drawnAt = -Infinity;
 let typingTimer: number | undefined;
+/** Whether the panel must be scrolled into view. It has its full height only once its data has arrived. */
+let mustReveal = parseRoute(location.hash).domain !== '';
 let bearerToken = loadBearerToken();
 let session = openSession();
 
 function openSession(): Session {
-  const opened = new Session(bearerToken, parseRoute(location.hash), changed);
+  const opened = new Session(bearerToken, parseRoute(location.hash), loadPages(), changed);
   if (!document.hidden) opened.resume();
   return opened;
 }
@@ -79,11 +82,23 @@ function draw(): void {
   renderSchedules(session);
   renderLeases(session);
   renderFeed(session);
+  savePages(session.pages);
+  const { selection } = session;
+  if (mustReveal && selection !== undefined && (selection.domain ?? selection.problem) !== undefined) {
+    mustReveal = false;
+    byId('domain').scrollIntoView({ block: 'start' });
+  }
+}
+
+function revealPanel(): void {
+  mustReveal = true;
+  draw();
+  byId('domain-name').focus({ preventScroll: true });
 }
 
 function followUrl(): void {
   const route = parseRoute(location.hash);
-  const before = session.route.domain;
+  const before = session.route;
   prefix.value = route.prefix;
   contains.value = route.contains;
   heldBy.value = route.principal ?? '';
@@ -94,14 +109,14 @@ function followUrl(): void {
     filters.ariaExpanded = 'true';
   fillWhoHeld(route);
   session.navigate(route);
-  if (route.domain === before) return;
-  draw();
+  if (route.domain === before.domain && route.at === before.at) return;
   // The focus moves to the panel that opened, or back to the row that opened it.
-  if (route.domain !== '') {
-    byId('domain-name').focus({ preventScroll: true });
-    byId('domain').scrollIntoView({ block: 'nearest' });
-  } else
-    ([...byId('lease-rows').querySelectorAll('a')].find((link) => link.title === before) ?? byId('leases')).focus();
+  if (route.domain !== '') revealPanel();
+  else {
+    draw();
+    const links = [...byId('lease-rows').querySelectorAll('a')];
+    (links.find((link) => link.title === before.domain) ?? byId('leases')).focus();
+  }
 }
 
 function search(): void {
@@ -128,9 +143,13 @@ document.addEventListener('visibilitychange', () => {
   else session.resume();
 });
 document.addEventListener('keydown', (event) => {
-  if (event.target instanceof HTMLInputElement || event.ctrlKey || event.metaKey || event.altKey) return;
-  if (event.key === 'Escape' && session.route.domain !== '') location.hash = hashOf({ ...session.route, domain: '' });
-  if (event.key !== '/') return;
+  if (event.isComposing || event.ctrlKey || event.metaKey || event.altKey) return;
+  if (event.key === 'Escape' && session.route.domain !== '') {
+    // The key would also empty a search field.
+    event.preventDefault();
+    location.hash = hashOf({ ...session.route, domain: '' });
+  }
+  if (event.key !== '/' || event.target instanceof HTMLInputElement) return;
   event.preventDefault();
   filters.ariaExpanded = 'true';
   contains.focus();
@@ -156,7 +175,8 @@ byId('sign-in').addEventListener('submit', (event) => {
 });
 byId('who-held').addEventListener('submit', (event) => {
   event.preventDefault();
-  submitWhoHeld(session.route);
+  // The same question again changes no URL.
+  if (submitWhoHeld(session.route) === hashOf(session.route)) revealPanel();
 });
 onClick('sign-out', () => {
   saveBearerToken(undefined);
@@ -172,11 +192,14 @@ onClick('next', () => {
 onClick('scan', () => {
   session.toggleScan();
 });
-for (const id of ['only-losses', 'pause']) {
-  onClick(id, () => {
-    byId(id).setAttribute('aria-pressed', String(byId(id).getAttribute('aria-pressed') !== 'true'));
-    draw();
-  });
-}
+onClick('only-losses', () => {
+  session.showOnlyLosses(session.losses === undefined);
+  draw();
+});
+onClick('pause', () => {
+  byId('pause').ariaPressed = String(byId('pause').ariaPressed !== 'true');
+  draw();
+});
+placeWhoHeld();
 trackChartPointer(changed);
 followUrl();

@@ -58,7 +58,7 @@ it('a sorted table pages by position', async () => {
     .reverse();
   const api = {
     list: () => Promise.resolve({ domains, scan: {} }),
-    semaphores: () => expect.fail(),
+    semaphores: () => Promise.resolve({}),
     get: () => expect.fail(),
   };
   const query = { prefix: '', contains: '', after: String(PAGE_ROWS), sort: 'queue' } as const;
@@ -129,6 +129,22 @@ describe('the members', () => {
       { node: 'n2', text: 'disk' },
       { node: 'n3', text: 'gave no status: refused' },
     ]);
+  });
+
+  it.each([
+    ['no_descriptors', 'no descriptors', 'the cause'],
+    ['no_large_messages', 'no large messages', 'refused'],
+    ['working', 'no status', 'refused'],
+  ])('keep the verdict %s on a member that replies only to the leader', (condition, state, cause) => {
+    const member = { nodeId: 'n3', reachable: true, condition, reason: 'the cause' };
+    const status = { ...leader, leaderId: 'n2', members: [member], peers: [{ nodeId: 'n3', error: 'refused' }] };
+    expect(memberRows(status)[0]?.state).toEqual({ text: state, tone: 'bad' });
+    expect(alarmsOf(status)).toContainEqual({ node: 'n3', text: `gave no status: ${cause}` });
+  });
+
+  it('show the verdict of a newer leader', () => {
+    const judged = [{ nodeId: 'n3', reachable: true, condition: 'too_hot' }];
+    expect(memberRows({ ...leader, leaderId: 'n2', members: judged })[0]?.state.text).toBe('too hot');
   });
 
   it('show a member that is shutting down', () => {

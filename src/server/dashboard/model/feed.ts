@@ -8,7 +8,7 @@ const KNOWN_HOLDERS = 5_000;
 
 /** One line of the feed. */
 export interface FeedItem {
-  readonly id: number;
+  readonly id: string;
   readonly label: Label;
   readonly domain: string;
   readonly token: string;
@@ -59,7 +59,7 @@ export class Feed {
 
   #push(label: Label, { domain, token }: Ended['lease'], time: string | undefined, note: string): void {
     const holder = this.#holders.get(`${domain} ${token}`);
-    const id = ++this.#lastId;
+    const id = String(++this.#lastId);
     const item = { id, label, domain, token, holder, atUnixMs: timeOf(time), note, afterGap: this.#gap };
     this.#gap = false;
     for (const list of label.tone === 'bad' ? [this.all, this.losses] : [this.all]) {

@@ -2,7 +2,7 @@
 import type { Api } from '../api/client.js';
 import type { Tenure } from '../api/types.js';
 import type { HistoryGap } from '../generated/v1.js';
-import { endLabel, type Label } from './format.js';
+import { endLabel, type Label, moment, timeOf } from './format.js';
 import { MINUTE_MS } from './local-time.js';
 import { type Problem, problemOf, REFRESH_MS } from './reads.js';
 import type { Loop } from './task.js';
@@ -15,6 +15,24 @@ const MAX_PAGES = 50;
 const VALID_MS = 30_000;
 /** The pause after a slow read, as a multiple of its time. */
 const PAUSE_FACTOR = 4;
+
+const GAP_REASONS = new Map<string | undefined, string>([
+  ['pruned', 'the history has reached its size limit'],
+  ['not_recorded', 'no member has recorded them'],
+  ['unreachable', 'a member did not respond'],
+  ['behind', 'this node may lack the latest changes'],
+  ['before_bootstrap', 'the cluster was bootstrapped or restored then'],
+  ['outage', 'all members may have been down then, which loses tenures only if their directories were rolled back'],
+  ['clock_step', 'a clock was set back, so the recorded times are unreliable'],
+]);
+
+/** Says which tenures a gap may hide, and why. */
+export function gapText({ fromUnixMs, toUnixMs, reason }: HistoryGap): string {
+  const [from, to] = [timeOf(fromUnixMs), timeOf(toUnixMs)];
+  const bounds = [from !== undefined && `after ${moment(from)}`, to !== undefined && `before ${moment(to)}`];
+  const period = bounds.filter(Boolean).join(' and ') || 'at any time';
+  return `Tenures that ended ${period} may be missing: ${GAP_REASONS.get(reason) ?? reason ?? ''}.`;
+}
 
 /** Whether the lease has not ended. */
 export function isHeld({ reason = '' }: Tenure): boolean {

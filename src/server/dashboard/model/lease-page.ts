@@ -3,6 +3,8 @@ import { type ListSort, Ranking, rankOf } from '../../../base/list-query.js';
 import { ApiError } from '../api/client.js';
 import type { Domain, Freshness, Semaphore } from '../api/types.js';
 import { timeOf } from './format.js';
+import { matching } from './matching.js';
+import { positionOf } from './prefixes.js';
 import { type Problem, problemOf, REFRESH_MS, type Source } from './reads.js';
 import { type Filters, hasFilters } from './route.js';
 import type { Loop } from './task.js';
@@ -35,6 +37,8 @@ function withSlot(row: Row, { lease }: Domain): Row {
 /** The domains of one page: the first ones after `after` that have the prefix and contain the string. */
 export interface Query extends Filters {
   readonly prefix: string;
+  /** If set, these disjoint prefixes are read in place of `prefix`. */
+  readonly prefixes?: readonly string[] | undefined;
   readonly contains: string;
   /** The last name of the previous page or, in a sorted table, the number of earlier rows. */
   readonly after: string;
@@ -61,11 +65,27 @@ export class LeasePage implements Loop {
   problem: Problem | undefined;
   readonly #source: Source;
   #cursor: string;
+  /** The rows for which `semaphores` is known to be complete. */
+  #checked: readonly string[] = [];
 
   constructor(source: Source, query: Query) {
     this.#source = source;
     this.query = query;
     this.#cursor = query.after;
+  }
+
+  /** The prefixes that the table covers. */
+  get prefixes(): readonly string[] {
+    return this.query.prefixes ?? [this.query.prefix];
+  }
+
+  /** Whether a row without a lease may be a semaphore whose slots the page has not read. */
+  mayHaveSlots({ name, lease, queueLength = 0 }: Row): boolean {
+    return this.#isSearch && lease === undefined && queueLength > 0 && !this.#checked.includes(name);
+  }
+
+  get #isSearch(): boolean {
+    return hasFilters(this.query) || this.query.contains !== '';
   }
 
   async step(signal: AbortSignal): Promise<number> {
@@ -77,6 +97,7 @@ export class LeasePage implements Loop {
     } else if (this.query.contains === '') pauseMs = await this.#list(signal);
     else if (this.scan === undefined || this.scan === 'running') pauseMs = await this.#search(signal);
     else pauseMs = await this.#refreshMatches(signal);
+    if (this.#isSearch && this.scan !== 'running') await this.#findSemaphores(signal);
     this.problem = undefined;
     return pauseMs;
   }
@@ -97,7 +118,7 @@ export class LeasePage implements Loop {
     let { after } = this.query;
     do {
       const { domains, next } = await this.#read(size, after, this.#source.freshness(), signal);
-      found.push(...this.#matches(domains));
+      found.push(...matching(domains, this.query.contains));
       after = next;
     } while (after !== '' && found.length <= PAGE_ROWS);
     this.rows = found.slice(0, PAGE_ROWS);
@@ -120,17 +141,26 @@ export class LeasePage implements Loop {
       ranking.add(domains, truncated);
       after = next;
     } while (after !== '');
-    const found = this.#matches(ranking.rows);
+    const found = matching(ranking.rows, this.query.contains);
     this.rows = found.slice(end - PAGE_ROWS, end);
     this.next = found.length > end ? String(end) : '';
     this.sortedLimit = this.next === '' && ranking.truncated ? ranking.rows.length : undefined;
   }
 
-  #matches(domains: readonly Domain[]): Domain[] {
-    const part = this.query.contains.toLowerCase();
-    return domains.filter(({ name, lease }) =>
-      [name, lease?.holder ?? ''].some((text) => text.toLowerCase().includes(part)),
-    );
+  /** A search may find a semaphore's queue without its slots. Such a row looks like a domain that nobody holds. */
+  async #findSemaphores(signal: AbortSignal): Promise<void> {
+    const queues = (this.rows ?? []).filter(({ lease, queueLength = 0 }) => lease === undefined && queueLength > 0);
+    const semaphores: Semaphore[] = [];
+    const checked: string[] = [];
+    for (const prefix of this.prefixes) {
+      const names = queues.map(({ name }) => name).filter((name) => name.startsWith(prefix));
+      const found = await this.#readSemaphores(names.toSorted(), signal);
+      if (found === undefined) continue;
+      semaphores.push(...found);
+      checked.push(...names);
+    }
+    this.semaphores = semaphores;
+    this.#checked = checked;
   }
 
   async #list(signal: AbortSignal): Promise<number> {
@@ -152,7 +182,7 @@ export class LeasePage implements Loop {
     } while (after !== '' && found.size <= PAGE_ROWS);
     const rows = [...found.values()].slice(0, PAGE_ROWS);
     const names = rows.filter((row) => row.isSemaphore === true).map(({ name }) => name);
-    this.semaphores = await this.#readSemaphores(names, signal);
+    this.semaphores = (await this.#readSemaphores(names, signal)) ?? [];
     this.rows = rows;
     const last = found.size > PAGE_ROWS ? rows.at(-1) : undefined;
     this.next = `${last?.name ?? ''}${last?.isSemaphore === true ? LAST_SLOT : ''}`;
@@ -170,11 +200,12 @@ export class LeasePage implements Loop {
     return nextPageToken === '' ? domains[0]?.lease?.grantedAtUnixMs : undefined;
   }
 
-  /** Reads the semaphores from the first to the last of the sorted `names`. */
-  async #readSemaphores(names: readonly string[], signal: AbortSignal): Promise<Semaphore[]> {
+  /** Reads the semaphores from the first to the last of the sorted `names`. Returns undefined if the node cannot tell. */
+  async #readSemaphores(names: readonly string[], signal: AbortSignal): Promise<Semaphore[] | undefined> {
     const [first, last] = [names[0], names.at(-1)];
     const found: Semaphore[] = [];
-    if (first === undefined || last === undefined || this.#source.freshness() === 'FRESHNESS_LOCAL') return found;
+    if (first === undefined || last === undefined) return found;
+    if (this.#source.freshness() === 'FRESHNESS_LOCAL') return undefined;
     let prefix = first;
     while (!last.startsWith(prefix)) prefix = prefix.slice(0, -1);
     // A page token must be a valid name, and the page starts after it.
@@ -188,6 +219,7 @@ export class LeasePage implements Loop {
     } catch (error) {
       // A cluster before version 3 rejects the call, but its leases can still be shown.
       if (!(error instanceof ApiError)) throw error;
+      return undefined;
     }
     return found;
   }
@@ -200,7 +232,7 @@ export class LeasePage implements Loop {
       ? await this.#read(SCAN_ROWS, this.query.after, this.#source.freshness(), signal)
       : await this.#read(SCAN_ROWS, this.#cursor, 'FRESHNESS_LOCAL', signal);
     const tookMs = performance.now() - start;
-    const matches = this.#matches(domains);
+    const matches = matching(domains, this.query.contains);
     const found = first ? matches : [...(this.rows ?? []), ...matches];
     this.rows = found.slice(0, PAGE_ROWS);
     this.scanned = (first ? 0 : this.scanned) + domains.length;
@@ -233,17 +265,23 @@ export class LeasePage implements Loop {
 
   async #read(
     pageSize: number,
-    pageToken: string,
+    cursor: string,
     freshness: Freshness,
     signal: AbortSignal,
   ): Promise<{ domains: readonly Domain[]; next: string; truncated: boolean }> {
-    const { prefix, sort, waiting = false, principal = '' } = this.query;
+    const { prefix, pageToken, nextPrefix } = positionOf(this.prefixes, cursor);
+    const { sort, waiting = false, principal = '' } = this.query;
     const query = { waiting, principal, ...(sort && { sort: SORTS[sort] }) };
     const {
       domains = [],
       nextPageToken = '',
       scan,
     } = await this.#source.api.list({ prefix, pageSize, pageToken, freshness, query }, signal);
-    return { domains, next: nextPageToken, truncated: scan?.truncated === true };
+    // Several small prefixes make one batch, so that their search is repeated like that of a single one.
+    if (nextPageToken === '' && nextPrefix !== '' && sort === undefined && domains.length < pageSize) {
+      const rest = await this.#read(pageSize - domains.length, nextPrefix, freshness, signal);
+      return { ...rest, domains: [...domains, ...rest.domains] };
+    }
+    return { domains, next: nextPageToken || nextPrefix, truncated: scan?.truncated === true };
   }
 }

@@ -7,13 +7,15 @@ import { Follower } from './follower.js';
 import { Group, groupOf } from './group.js';
 import { History } from './history.js';
 import { LeasePage } from './lease-page.js';
+import { Losses } from './losses.js';
+import { disjoint } from './prefixes.js';
 import type { Source } from './reads.js';
-import type { Route } from './route.js';
+import { hasFilters, type Route } from './route.js';
 import { Schedules } from './schedules.js';
 import { Selection } from './selection.js';
 import { Task } from './task.js';
 
-const SEARCH_PARTS = ['contains', 'principal', 'waiting', 'sort'] as const;
+const SEARCH_PARTS = ['prefix', 'contains', 'principal', 'waiting', 'sort'] as const;
 
 /** The state of the page. It makes calls only between {@link resume} and {@link pause}. */
 export class Session {
@@ -28,6 +30,8 @@ export class Session {
   group: Group | undefined;
   feed = new Feed();
   follower: Follower;
+  /** Set while the feed shows only losses. */
+  losses: Losses | undefined;
   /** The `after` of each page before the current one. */
   earlierPages: string[] = [];
   readonly #api: Api;
@@ -40,6 +44,7 @@ export class Session {
     selection: new Task(),
     history: new Task(),
     follower: new Task(),
+    losses: new Task(),
     group: new Task(),
     schedules: new Task(),
     selectedSchedules: new Task(),
@@ -48,10 +53,13 @@ export class Session {
   /** The reads wait for the first status, so that a visitor without a token causes only one denial. */
   #state: 'paused' | 'starting' | 'running' = 'paused';
 
-  /** Calls `changed` whenever the state may have changed. */
-  constructor(bearerToken: string | undefined, route: Route, changed: () => void) {
+  #savedPages: readonly string[] | undefined;
+
+  /** Calls `changed` whenever the state may have changed. `pages` are the {@link pages} of an earlier session. */
+  constructor(bearerToken: string | undefined, route: Route, pages: readonly string[], changed: () => void) {
+    this.#savedPages = pages;
     this.#api = new Api(bearerToken);
-    this.cluster = new Cluster(this.#api);
+    this.cluster = new Cluster(this.#api, changed);
     this.#source = { api: this.#api, freshness: () => this.cluster.freshness };
     this.deadlocks = new Deadlocks(this.#api, this.#readablePrefixes);
     this.schedules = new Schedules(this.#api, route.prefix, this.#readablePrefixes);
@@ -66,6 +74,11 @@ export class Session {
     return this.route.prefix || (this.cluster.status?.caller?.readablePrefixes?.[0] ?? '');
   }
 
+  /** The `after` of each page up to the current one. */
+  get pages(): readonly string[] {
+    return this.#savedPages ?? [...this.earlierPages, this.page.query.after];
+  }
+
   resume(): void {
     if (this.#state !== 'paused' || this.cluster.denial !== undefined) return;
     this.#state = 'starting';
@@ -74,8 +87,10 @@ export class Session {
       if (this.cluster.denial !== undefined) this.pause();
       else if (this.#state === 'starting' && this.cluster.status !== undefined) {
         this.#state = 'running';
-        this.#runPage();
+        if (this.#savedPages === undefined) this.#runPage();
+        else this.#restorePages(this.#savedPages);
         this.#runSelection();
+        this.#runLosses();
         this.#runGroup();
         this.#runSchedules();
         this.#tasks.deadlocks.start(this.deadlocks, this.#changed);
@@ -93,10 +108,13 @@ export class Session {
     const before = this.route;
     this.route = route;
     const moved = this.prefix !== this.page.query.prefix;
-    if (moved || SEARCH_PARTS.some((part) => route[part] !== before[part])) this.firstPage();
+    const isNewSearch = SEARCH_PARTS.some((part) => route[part] !== before[part]);
+    if (isNewSearch) this.#savedPages = undefined;
+    if (moved || isNewSearch) this.firstPage();
     if (route.domain !== before.domain || route.at !== before.at || (route.domain === '' && moved)) {
       this.follower = this.#select();
       this.#runSelection();
+      this.showOnlyLosses(this.losses !== undefined);
     }
     if (groupOf(route) !== groupOf(before)) this.#runGroup();
     if (route.prefix !== before.prefix) this.#runSchedules();
@@ -130,8 +148,25 @@ export class Session {
     this.#changed();
   }
 
+  /** Switches the feed between all events and the losses. Only the losses need the history. */
+  showOnlyLosses(only: boolean): void {
+    const { domain } = this.route;
+    this.losses = only ? new Losses(this.#api, domain === '' ? { prefix: this.prefix } : { domain }) : undefined;
+    this.#runLosses();
+  }
+
+  /** This waits for the first status, which tells which prefixes the table covers. */
+  #restorePages(pages: readonly string[]): void {
+    this.#savedPages = undefined;
+    this.earlierPages = pages.slice(0, -1);
+    this.#showPage(pages.at(-1) ?? '');
+  }
+
   #showPage(after: string): void {
-    this.page = new LeasePage(this.#source, { ...this.route, prefix: this.prefix, after });
+    const { route } = this;
+    const searchesAll = route.prefix === '' && (route.contains !== '' || hasFilters(route));
+    const prefixes = searchesAll ? disjoint(this.#readablePrefixes()) : undefined;
+    this.page = new LeasePage(this.#source, { ...route, prefix: this.prefix, prefixes, after });
     this.#runPage();
     this.#changed();
   }
@@ -167,6 +202,11 @@ export class Session {
       for (const { lease } of this.page.rows ?? []) if (lease !== undefined) this.feed.learn(lease);
       this.#changed();
     });
+  }
+
+  #runLosses(): void {
+    if (this.losses === undefined) this.#tasks.losses.stop();
+    else if (this.#state === 'running') this.#tasks.losses.start(this.losses, this.#changed);
   }
 
   #runGroup(): void {

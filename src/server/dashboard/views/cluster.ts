@@ -14,13 +14,13 @@ export function renderCluster(cluster: Cluster, hasDeadlock: boolean): void {
   document.title = `${cluster.stale ? `${health.text} · ` : ''}${status?.cluster ?? 'Dashboard'} · Fencepost`;
   byId('dashboard').classList.toggle('stale', cluster.stale);
   // A node without a leader still measures itself.
-  byId('charts').classList.toggle('stale', cluster.problem !== undefined);
+  byId('charts').classList.toggle('stale', cluster.problem !== undefined || cluster.isLate);
   render('health', badge(headline(cluster, hasDeadlock)));
   render('banner', banner(cluster));
   if (status === undefined || activity === undefined) return;
   render('cluster-name', status.cluster);
   render('served-by', 'served by ', h('b', {}, status.nodeId));
-  render('totals', ...totals(status, activity));
+  render('totals', ...totals(status, activity, cluster.stale));
   render(
     'cluster-facts',
     h('span', {}, `cluster version ${status.clusterVersion ?? 0}`),
@@ -47,9 +47,13 @@ function renderNotices(section: string, list: string, notices: readonly Notice[]
   );
 }
 
-function banner({ status, problem, updatedAt, stale }: Cluster): Child {
+function banner({ status, problem, updatedAt, isLate, stale }: Cluster): Child {
   if (!stale) return undefined;
   const node = status === undefined ? 'The node' : `Node ${status.nodeId}`;
+  if (problem === undefined && isLate) {
+    const age = updatedAt !== undefined && ` The data below dates from ${clock(updatedAt)}.`;
+    return h('p', {}, h('strong', {}, `${node} has not responded yet.`), age);
+  }
   if (problem === undefined) {
     const advice = 'The data below is its own copy and may be stale. Check that a majority of the members is running.';
     return h('p', {}, h('strong', {}, `${node} has no leader.`), ` ${advice}`);
@@ -64,7 +68,7 @@ function banner({ status, problem, updatedAt, stale }: Cluster): Child {
   );
 }
 
-function totals(status: Status, { leases, waiters, samples }: Activity): Element[] {
+function totals(status: Status, { leases, waiters, samples }: Activity, stale: boolean): Element[] {
   const total = (id: string, name: string, value: string, detail: string, alert = false): Element =>
     h(
       'div.total',
@@ -79,8 +83,8 @@ function totals(status: Status, { leases, waiters, samples }: Activity): Element
   const period = seconds < 60 ? `${seconds} s` : duration(Math.round(seconds / 60) * 60_000);
   return [
     total('leader', 'Leader', leader ?? 'none', `term ${status.term ?? 0}`, leader === undefined),
-    total('lease-count', 'Leases', count(leases), 'held now'),
-    total('waiter-count', 'Waiters', count(waiters), 'in queues'),
+    total('lease-count', 'Leases', count(leases), stale ? 'last known' : 'held now'),
+    total('waiter-count', 'Waiters', count(waiters), stale ? 'last known' : 'in queues'),
     total('loss-count', 'Losses', count(lost), `in the last ${period}`, lost > 0),
   ];
 }

@@ -1,6 +1,7 @@
 /** The panel of the selected domain: its lease, its queue and its recent holders. */
 import type { Domain, Metadata } from '../api/types.js';
 import type { Cluster } from '../model/cluster.js';
+import { forceReleaseCommand } from '../model/commands.js';
 import { count, duration, moment, timeOf } from '../model/format.js';
 import { type History, isHeld } from '../model/history.js';
 import { hashOf, type Route } from '../model/route.js';
@@ -66,6 +67,7 @@ export function renderDomain({ selection, selectedSchedules, cluster, route }: S
         h('h3', {}, isScheduled ? 'Replicas that wait for a run' : 'Queue'),
         ...queue(domain, route),
       ),
+      ending(domain),
     ),
     h('div.past', { id: 'history' }, h('h3', {}, 'Recent holders'), ...timeline(history, cluster)),
   );
@@ -112,6 +114,18 @@ function facts(
     lease.lifeline && fact('Lifeline', lease.lifeline.explanation),
     minHoldMs > 0 && fact('Min. hold', duration(minHoldMs)),
     Object.keys(metadata).length > 0 && fact('Metadata', labels(metadata, MAX_LABELS.lease)),
+  );
+}
+
+/** The page is read-only, so it shows the command. The readers of a shared lease are ended one by one, in their panels. */
+function ending({ name, lease }: Domain): Child {
+  if (lease === undefined || (lease.shared === true && !name.includes('#'))) return undefined;
+  return h(
+    'div',
+    { id: 'ending' },
+    h('h3', {}, 'End this lease'),
+    h('code', {}, forceReleaseCommand(lease)),
+    h('p.muted.footnote', {}, 'The holder may keep working until it learns of the loss.'),
   );
 }
 

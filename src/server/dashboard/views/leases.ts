@@ -1,5 +1,5 @@
 /** The table of leases, with its search status and page buttons. */
-import type { Lease, Semaphore } from '../api/types.js';
+import type { Lease } from '../api/types.js';
 import type { Cluster } from '../model/cluster.js';
 import { count } from '../model/format.js';
 import type { LeasePage, Row } from '../model/lease-page.js';
@@ -37,11 +37,13 @@ export function renderLeases({ page, route, earlierPages, cluster, schedules }: 
   render(
     'own-prefixes',
     'Your prefixes:',
-    ...own.map((prefix) => (prefix === page.query.prefix ? h('b', {}, prefix) : prefixLink(route, prefix))),
+    ...own.map((prefix) =>
+      page.prefixes.length === 1 && prefix === page.prefixes[0] ? h('b', {}, prefix) : prefixLink(route, prefix),
+    ),
   );
   // A filter can take seconds, and other rows must not pass for its result.
   if (!loading || hasFilters(page.query)) {
-    render('lease-rows', ...(rows ?? []).map((domain) => row(route, domain, page.semaphores, cluster, schedules)));
+    render('lease-rows', ...(rows ?? []).map((domain) => row(route, domain, page, cluster, schedules)));
     render('lease-notice', notice(page, route));
   }
   render('page-status', statusOf(page, earlierPages.length + 1));
@@ -52,12 +54,16 @@ export function renderLeases({ page, route, earlierPages, cluster, schedules }: 
   byId('next').setAttribute('aria-disabled', String(page.next === ''));
 }
 
-function holder(route: Route, domain: Row, semaphores: readonly Semaphore[], isScheduled: boolean): Element {
+function holder(route: Route, domain: Row, page: LeasePage, isScheduled: boolean): Element {
   const { name, lease, isSemaphore = false } = domain;
   if (lease?.shared === true && !name.includes('#'))
     return h('span.badge.accent', {}, prefixLink(route, `${name}#`, 'shared by readers'));
-  if (!isSemaphore) return lease === undefined ? vacancy(domain, isScheduled) : userText(lease.holder);
-  const use = semaphores.find((each) => each.name === name);
+  const use = page.semaphores.find((each) => each.name === name);
+  if (!isSemaphore && lease !== undefined) return userText(lease.holder);
+  if (!isSemaphore && use === undefined)
+    return page.mayHaveSlots(domain) && !isScheduled
+      ? badge({ text: 'holders unknown', tone: 'plain' })
+      : vacancy(domain, isScheduled);
   const text = use === undefined ? 'slots' : `${count(use.taken ?? 0)} of ${count(use.slots)} slots taken`;
   return h('span.badge.accent', {}, prefixLink(route, `${name}#`, text));
 }
@@ -70,13 +76,7 @@ function lifelineBadge(lease: Lease | undefined): Child {
   return h('div', { title: explanation }, badge({ text, tone: 'bad' }));
 }
 
-function row(
-  route: Route,
-  domain: Row,
-  semaphores: readonly Semaphore[],
-  cluster: Cluster,
-  schedules: Schedules,
-): Element {
+function row(route: Route, domain: Row, page: LeasePage, cluster: Cluster, schedules: Schedules): Element {
   const now = cluster.activity?.nowUnixMs ?? 0;
   const { name, lease, queueLength = 0 } = domain;
   const { principal = '', waitingSinceUnixMs, possibleDeadlock = false } = domain.details ?? {};
@@ -95,7 +95,7 @@ function row(
     h(
       'td.holder',
       {},
-      holder(route, domain, semaphores, isScheduled),
+      holder(route, domain, page, isScheduled),
       possibleDeadlock && h('div', {}, badge({ text: 'possible deadlock', tone: 'bad' })),
       isHeldTooLong && h('div', {}, badge(HELD_TOO_LONG)),
       lifelineBadge(lease),
@@ -117,7 +117,7 @@ function row(
   );
 }
 
-function notice({ rows, problem, scan, query }: LeasePage, route: Route): Child {
+function notice({ rows, problem, scan, sortedLimit, prefixes, query }: LeasePage, route: Route): Child {
   const { prefix, contains, after } = query;
   if (problem?.kind === 'denied') return emptyState('You may not list this prefix', sentence(problem));
   if (rows === undefined)
@@ -125,13 +125,24 @@ function notice({ rows, problem, scan, query }: LeasePage, route: Route): Child 
       ? emptyState('Searching…')
       : emptyState('The leases could not be read', sentence(problem));
   if (rows.length > 0) return undefined;
-  if (scan === 'running' || scan === 'stopped') return emptyState('No match so far');
+  if (scan === 'running' || scan === 'stopped' || sortedLimit !== undefined) return emptyState('No match so far');
   if (after !== '') return emptyState('No further leases');
   if (prefix === '' && contains === '' && !hasFilters(query))
     return emptyState('No lease is held', 'Take one with ', h('code', {}, 'fencepost acquire orders/eu'), '.');
+  const withWaiters = hashOf({ ...route, contains: '', waiting: true });
   // A free domain is not listed, but it may have a history.
   return emptyState(
     'No lease matches',
+    !prefixes.includes('') && `The search covered only ${prefixes.join(', ')}. `,
+    scan === 'done' && 'A search of this size does not repeat by itself. ',
+    contains !== '' &&
+      h(
+        'span',
+        {},
+        'The names of waiters are not searched. ',
+        h('a', { href: withWaiters }, 'Show the domains with waiters'),
+        '. ',
+      ),
     DOMAIN.test(prefix) && domainLink(route, prefix, `Show the recent holders of ${prefix}`),
   );
 }

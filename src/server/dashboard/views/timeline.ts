@@ -2,10 +2,11 @@
 import type { Tenure } from '../api/types.js';
 import type { HistoryGap } from '../generated/v1.js';
 import type { Cluster } from '../model/cluster.js';
+import { historyCommand } from '../model/commands.js';
 import { noteOf } from '../model/feed.js';
 import { duration, type Label, moment, timeOf } from '../model/format.js';
-import { type History, isHeld, tenureLabel, wasNeverReceived } from '../model/history.js';
-import { MINUTE_MS, utcMinute } from '../model/local-time.js';
+import { gapText, type History, isHeld, tenureLabel, wasNeverReceived } from '../model/history.js';
+import { MINUTE_MS } from '../model/local-time.js';
 import { type Child, h } from './dom.js';
 import { badge, HELD_TOO_LONG, sentence, time, token, userText } from './parts.js';
 
@@ -15,18 +16,10 @@ const TICKS = [0, 0.25, 0.5, 0.75, 1];
 const MIN_SPAN_MS = 4_000;
 /** The longest vacancy at the end of the axis, as a multiple of the time that the tenures span. */
 const MAX_VACANCY = 4;
+/** Only a leader ends a lease, so without one a lease stays in the history although its holder may have lost it. */
+const UNCONFIRMED: Label = { text: 'unconfirmed', tone: 'warn' };
 
-const GAP_REASONS = new Map<string | undefined, string>([
-  ['pruned', 'the history has reached its size limit'],
-  ['not_recorded', 'no member has recorded them'],
-  ['unreachable', 'a member did not respond'],
-  ['behind', 'this node may lack the latest changes'],
-  ['before_bootstrap', 'the cluster was bootstrapped or restored then'],
-  ['outage', 'all members may have been down then, which loses tenures only if their directories were rolled back'],
-  ['clock_step', 'a clock was set back, so the recorded times are unreliable'],
-]);
-
-/** A tenure with its times in Unix milliseconds. A live one lasts until now. */
+/** A tenure with its times in Unix milliseconds. A live one lasts until now, or as long as the page could confirm it. */
 interface Span extends Tenure {
   readonly from: number;
   readonly to: number;
@@ -38,22 +31,24 @@ export function timeline(history: History, cluster: Cluster): Child[] {
   const now = cluster.activity?.nowUnixMs ?? 0;
   if (at !== undefined && at > now)
     return [h('p.muted', {}, `This time is in the future. The node's clock shows ${moment(now)}.`)];
-  const command = `fencepost history ${name}${at === undefined ? '' : ` --at ${utcMinute(at)}`}`;
   const failure = problem && h('p.muted.footnote', {}, `The history could not be read. ${sentence(problem)}`);
   if (tenures === undefined) return [failure ?? h('p.muted', {}, 'Loading…')];
   const spans = tenures.map((tenure): Span => {
     const from = Number(tenure.grantedAtUnixMs);
+    if (isHeld(tenure) && cluster.stale)
+      return { ...tenure, from, to: Math.max(from, cluster.confirmedAt ?? from), outcome: UNCONFIRMED };
     const isHeldTooLong = isHeld(tenure) && cluster.isHeldTooLong(tenure.domain, tenure.grantedAtUnixMs);
     const outcome = isHeldTooLong ? HELD_TOO_LONG : tenureLabel(tenure);
     // The node's clock was read up to one poll ago, so a grant may be newer.
     return { ...tenure, from, to: Math.max(from, timeOf(tenure.endedAtUnixMs) ?? now), outcome };
   });
   // An empty track means that nobody held the domain, so it must not cover a later time than the query.
-  const readUntil = at === undefined ? now : Math.min(now, at + MINUTE_MS);
+  const knownUntil = cluster.stale ? (cluster.confirmedAt ?? 0) : now;
+  const readUntil = at === undefined ? knownUntil : Math.min(knownUntil, at + MINUTE_MS);
   return [
     spans.length === 0 ? h('p.muted', {}, noTenure(history)) : lanes(spans, gaps, readUntil),
     spans.length + gaps.length > 0 && table(spans, gaps),
-    hasMore && h('p.muted.footnote', {}, 'For further tenures, run ', h('code', {}, command), '.'),
+    hasMore && h('p.muted.footnote', {}, 'For further tenures, run ', h('code', {}, historyCommand(name, at)), '.'),
     failure,
   ];
 }
@@ -64,13 +59,6 @@ function noTenure({ at, gaps, hasMore }: History): string {
   return isComplete
     ? 'Nobody held this domain in that minute.'
     : 'It is not known whether anybody held this domain in that minute.';
-}
-
-function gapText({ fromUnixMs, toUnixMs, reason }: HistoryGap): string {
-  const [from, to] = [timeOf(fromUnixMs), timeOf(toUnixMs)];
-  const bounds = [from !== undefined && `after ${moment(from)}`, to !== undefined && `before ${moment(to)}`];
-  const period = bounds.filter(Boolean).join(' and ') || 'at any time';
-  return `Tenures that ended ${period} may be missing: ${GAP_REASONS.get(reason) ?? reason ?? ''}.`;
 }
 
 function lanes(spans: readonly Span[], gaps: readonly HistoryGap[], readUntil: number): Element {
@@ -87,8 +75,8 @@ function lanes(spans: readonly Span[], gaps: readonly HistoryGap[], readUntil: n
   const share = (ms: number): string => (ms / (end - start)).toFixed(4);
   const bar = (kind: string, from: number, to: number, title: string): Element =>
     h(`i.${kind}`, { title, '--at': share(from - start), '--share': share(to - from) });
-  const tenureBar = ({ from, to, outcome, token: digits }: Span): Element =>
-    bar(`bar.${outcome.tone}`, from, to, `token ${digits}, ${outcome.text}, ${duration(to - from)}`);
+  const tenureBar = (span: Span): Element =>
+    bar(`bar.${span.outcome.tone}`, span.from, span.to, `token ${span.token}, ${span.outcome.text}, ${heldFor(span)}`);
   const gapBar = (gap: HistoryGap): Child => {
     const from = Math.max(start, timeOf(gap.fromUnixMs) ?? start);
     const to = Math.min(end, timeOf(gap.toUnixMs) ?? end);
@@ -111,16 +99,21 @@ function lanes(spans: readonly Span[], gaps: readonly HistoryGap[], readUntil: n
   );
 }
 
+function heldFor(span: Span): string {
+  if (span.outcome === UNCONFIRMED) return 'unknown';
+  return wasNeverReceived(span) ? 'never' : duration(span.to - span.from);
+}
+
 function tenureRow(span: Span): Element {
-  const { domain, holder, principal, from, to, outcome } = span;
+  const { domain, holder, principal, from, outcome } = span;
   const note = noteOf(span);
   return h(
     'tr',
     { 'data-key': `${domain} ${span.token}` },
     h('td', {}, userText(holder), h('div.detail', {}, userText(principal))),
-    h('td.wide-only', { title: domain }, token(span.token)),
-    h('td.wide-only', {}, time(from)),
-    h('td', {}, wasNeverReceived(span) ? 'never' : duration(to - from)),
+    h('td.grant', { title: domain }, token(span.token)),
+    h('td.grant', {}, time(from)),
+    h('td', {}, heldFor(span)),
     h('td.outcome', {}, badge(outcome), note !== '' && h('span.muted', {}, ' ', userText(note))),
   );
 }

@@ -7,6 +7,16 @@ import { byId, h, render } from './dom.js';
 const domainField = byId('asked-domain') as HTMLInputElement;
 const timeField = byId('asked-time') as HTMLInputElement;
 
+/** Moves the form below the leases on a phone. CSS could move it too, but the Tab key would not follow. */
+export function placeWhoHeld(): void {
+  const phone = matchMedia('(width < 700px)');
+  const place = (): void => {
+    byId(phone.matches ? 'cluster-facts' : 'domain').before(byId('who-held'));
+  };
+  phone.addEventListener('change', place);
+  place();
+}
+
 /** Copies the selection into the form. */
 export function fillWhoHeld({ domain, at }: Route): void {
   if (domain !== '') domainField.value = domain;
@@ -15,8 +25,8 @@ export function fillWhoHeld({ domain, at }: Route): void {
   render('asked-error');
 }
 
-/** Opens the domain at the time in the form, or says why that time cannot be used. */
-export function submitWhoHeld(route: Route): void {
+/** Opens the domain at the time in the form and returns that fragment, or says why the time cannot be used. */
+export function submitWhoHeld(route: Route): string | undefined {
   const hashAt = (at: number): string => hashOf({ ...route, domain: domainField.value.trim(), at });
   const link = (at: number): Element => h('a', { href: hashAt(at) }, clock(at));
   const [first, second] = readingsOf(timeField.value);
@@ -27,5 +37,7 @@ export function submitWhoHeld(route: Route): void {
   else {
     render('asked-error');
     location.hash = hashAt(first);
+    return hashAt(first);
   }
+  return undefined;
 }

@@ -18,6 +18,7 @@ const CONTENT_TYPES = new Map([
 const BASE_MODULES = [
   '../../base/group.js',
   '../../base/domain.js',
+  '../../base/history.js',
   '../../base/list-query.js',
   '../../base/missed-work.js',
 ];

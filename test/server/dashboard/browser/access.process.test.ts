@@ -27,7 +27,8 @@ it('asks for a token over TLS, and shows a principal only its own prefix', async
   cluster.start(node);
   await untilReadyz(node);
   await using client = connect({ endpoints: [node.clientAddress], tls: { caFile }, bearerToken: OPERATOR });
-  for (const domain of ['orders/eu', 'payroll/run']) await client.acquire(domain, { ttlMs: LONG_TTL_MS });
+  for (const domain of ['orders/eu', 'payroll/run', 'stock/item-13'])
+    await client.acquire(domain, { ttlMs: LONG_TTL_MS });
 
   const url = `https://${node.apiAddress}/`;
   await using tab = await openTab(url, { ignoreHTTPSErrors: true, viewport: { width: 360, height: 740 } });
@@ -49,8 +50,12 @@ it('asks for a token over TLS, and shows a principal only its own prefix', async
   await untilDomains(tab, ['orders/eu']);
   await tab.untilText('.event', /^orders\/eu .* granted/);
   await expectNoOverflow(tab);
+  await page.goto(`${url}#contains=item-13`);
+  await untilDomains(tab, ['stock/item-13']);
+  await page.goto(`${url}#contains=a-waiter`);
+  await tab.untilText('#lease-notice', /covered only orders\/, stock\/\. The names of waiters are not searched/);
   await page.getByRole('link', { name: 'stock/' }).click();
-  await tab.untilText('#feed', /live .* stock\/… No recent event/);
+  await tab.untilText('#feed', /live .* stock\/… stock\/item-13/);
   await page.getByLabel('Domain prefix').fill('payroll/');
   await tab.untilText('#lease-notice', /^You may not list this prefix .* token:shop lacks the reader/);
   await tab.untilText('#feed-notice', /^You may not watch/);
@@ -67,7 +72,7 @@ it('asks for a token over TLS, and shows a principal only its own prefix', async
   expect(await page.locator('#dashboard').isHidden()).toBe(true);
   await page.goto(`${url}#all`);
   await signIn(OPERATOR);
-  await untilDomains(tab, ['orders/eu', 'payroll/run']);
+  await untilDomains(tab, ['orders/eu', 'payroll/run', 'stock/item-13']);
   await page.getByRole('button', { name: 'Sign out' }).click();
   await page.locator('#sign-in').waitFor();
   expect(await page.content()).not.toContain('payroll');

@@ -82,6 +82,8 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
       expect(await tab.page.locator('#next').isDisabled()).toBe(from === 30);
     }
     await tab.page.reload();
+    await untilDomains(tab, SHARDS.slice(15, 30));
+    await tab.page.getByRole('button', { name: 'Previous' }).click();
     await untilDomains(tab, SHARDS.slice(0, 15));
   });
 
@@ -107,7 +109,7 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
 
   it('shows grants and ends with their reasons as they happen', async () => {
     await show('prefix=jobs/');
-    await tab.untilText('#feed', /live .* No recent event/);
+    await tab.untilText('#feed', /live .* No event seen yet/);
     await release(await take('jobs/report', 'alice'));
     const stuck = await take('jobs/report', 'bob');
     await client.forceRelease(stuck.domain, BigInt(stuck.token), 'it hangs');
@@ -189,7 +191,7 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
 
   it('holds the feed still while it is paused', async () => {
     await show('prefix=paused/');
-    await tab.untilText('#feed', /live .* paused\/… No recent event/);
+    await tab.untilText('#feed', /live .* paused\/… No event seen yet/);
     await tab.page.getByRole('button', { name: 'Pause' }).click();
     await take('paused/1', 'frank');
     await untilDomains(tab, ['paused/1']);
@@ -291,7 +293,7 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
         return metrics.includes(`fencepost_rpc_streams{method="Watch"} ${count}\n`);
       });
     await show('prefix=away/');
-    await tab.untilText('#feed', /live .* away\/… No recent event/);
+    await tab.untilText('#feed', /live .* away\/… No event seen yet/);
     await untilWatches(1);
     await setHidden(true);
     await untilWatches(0);
