@@ -339,6 +339,6 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
     await tab.untilText('#health', /^Healthy$/);
     await untilDomains(tab, ['failover/1', 'failover/2', 'failover/3']);
     await tab.untilText('.event', /^.* meanwhile \d+\n.* after \d+\n.* before \d+$/);
-    expect(await tab.texts('#banner, #leases-state')).toEqual(['', '']);
+    await tab.untilText('#banner, #leases-state', /^\n$/);
   });
 });
