@@ -83,10 +83,6 @@ function notice({ follower: { problem }, losses }: Session): Child {
     );
   const period = duration(LOSS_PERIOD_MS);
   return (
-    losses.search &&
-    emptyState(
-      'No loss found',
-      `This list has the expiries and forced releases of these domains in the last ${period}.`,
-    )
+    losses.search && emptyState('No loss found', `Expiries and forced releases of the last ${period} appear here.`)
   );
 }

@@ -54,6 +54,13 @@ export function renderLeases({ page, route, earlierPages, cluster, schedules }: 
   byId('next').setAttribute('aria-disabled', String(page.next === ''));
 }
 
+/** A long name wraps after a slash where it can. */
+function wrappingLink(route: Route, name: string): Element {
+  const link = domainLink(route, name, '');
+  link.replaceChildren(...name.split(/(?<=\/)/).flatMap((part) => [part, h('wbr')]));
+  return link;
+}
+
 function holder(route: Route, domain: Row, page: LeasePage, isScheduled: boolean): Element {
   const { name, lease, isSemaphore = false } = domain;
   if (lease?.shared === true && !name.includes('#'))
@@ -91,7 +98,7 @@ function row(route: Route, domain: Row, page: LeasePage, cluster: Cluster, sched
   return h(
     name === route.domain ? 'tr.selected' : 'tr',
     { 'data-key': name },
-    h('th', { scope: 'row' }, domainLink(route, name)),
+    h('th', { scope: 'row' }, wrappingLink(route, name)),
     h(
       'td.holder',
       {},
