@@ -26,7 +26,6 @@ const PLACES: Readonly<Record<string, readonly string[]>> = {
   ],
   'docs/guides/services.md': ['docs/guides/services.md # Example'],
   'docs/guides/spring.md': ['docs/guides/spring.md', 'examples/spring/README.md'],
-  'docs/start/grpc.md': ['examples/grpc/README.md'],
   'docs/guides/migrations.md': [
     'docs/guides/migrations.md',
     'docs/python/django.md',

@@ -116,7 +116,6 @@ it('pages whose local clusters have different names select different databases',
   const clusters = {
     'README.md': 'local',
     'docs/test-your-application.md': 'testing',
-    'examples/grpc/README.md': 'dev',
     ...Object.fromEntries(['typescript', 'python', 'go', 'java'].map((name) => [`docs/start/${name}.md`, 'dev'])),
   };
   const owners = new Map([['drill', 'testing']]);

@@ -37,7 +37,7 @@ type Variables = Record<string, string>;
 
 const save = (file: string, code: string): string => `cat >${file} <<'END'\n${code}END\n`;
 
-const pathOf = (page: string): string => (page === 'grpc' ? 'examples/grpc/README.md' : `docs/start/${page}.md`);
+const pathOf = (page: string): string => `docs/start/${page}.md`;
 
 function stepsOf(page: string): string[] {
   return [...readFileSync(page, 'utf8').matchAll(STEP)].map(([, file, code = '']) =>
@@ -116,7 +116,6 @@ it('the README', SLOW, async (context) => {
 
 const QUICK_STARTS = [
   { page: 'typescript', language: 'js' },
-  { page: 'grpc', language: 'js' },
   { page: 'python', language: 'python', missing: pythonMissing },
   { page: 'go', language: 'go', missing: goMissing },
   { page: 'java', language: 'java', missing: javaMissing },

@@ -51,6 +51,7 @@ const shellRuns = process.platform === 'linux' && installed('jq');
 const [byReflection, bySchema] = commandsIn('shell');
 
 export const PYTHON = example('python', pythonMissing === undefined, commandsIn('python'));
+export const GRPC = example('grpc', pythonMissing === undefined && process.platform === 'linux', commandsIn('grpc'));
 export const TYPESCRIPT = example('typescript', true, commandsIn('typescript'));
 export const SHELL = { ...example('shell', shellRuns, ['', bySchema]), name: 'shell-schema' };
 export const EXAMPLES: readonly Example[] = [
