@@ -7,8 +7,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Annotated
 
-from fastapi import Depends, FastAPI, HTTPException, Path, Request
-from models import Account, Report, engine, new_session
+from fastapi import Depends, FastAPI, Header, HTTPException, Path, Request
+from models import Account, Receipt, Report, engine, new_session
 from pydantic import BaseModel, Field
 from sqlalchemy import func, select
 from sqlalchemy.dialects.postgresql import insert
@@ -43,6 +43,7 @@ async def get_session() -> AsyncIterator[AsyncSession]:
 app = FastAPI(lifespan=lifespan)
 Session = Annotated[AsyncSession, Depends(get_session)]
 AccountId = Annotated[int, Path(ge=1, lt=2**31)]
+Key = Annotated[str, Header(alias="Idempotency-Key", pattern=r"^[A-Za-z0-9_-]{1,64}$")]
 
 
 class Deposit(BaseModel):
@@ -57,22 +58,27 @@ async def lock(request: Request, domain: str) -> fencepost.AsyncLease:
     client: fencepost.AsyncClient = request.app.state.fencepost
     try:
         return await client.acquire(domain)
-    except fencepost.NotGrantedError:
-        raise HTTPException(409, "The account is busy.") from None
     except fencepost.FencepostError as error:
+        if not error.retryable:
+            raise
+        if isinstance(error, fencepost.NotGrantedError):
+            raise HTTPException(409, "The account is busy.") from None
         logging.warning("No lease on %s: %s", domain, error)
         raise HTTPException(503, "Try again later.") from None
 
 
 @app.post("/accounts/{id}/deposits")
-async def deposit(id: AccountId, deposit: Deposit, request: Request) -> Balance:
+async def deposit(id: AccountId, key: Key, deposit: Deposit, request: Request) -> Balance:
     async with await lock(request, f"account/{id}") as lease:
         async with fencepost.fenced(new_session, lease) as session:
             before = (await find_account(session, id)).balance
+            if receipt := await session.get(Receipt, (id, key)):
+                return replay(receipt, deposit)
         balance = await review(before, deposit.amount)
         async with fencepost.fenced(new_session, lease) as session:
             account = await find_account(session, id)
             account.balance = balance
+            session.add(Receipt(account_id=id, key=key, amount=deposit.amount, balance=balance))
     return Balance(balance=balance)
 
 
@@ -86,6 +92,12 @@ async def find_account(session: AsyncSession, id: int) -> Account:
     if account is None:
         raise HTTPException(404, "There is no such account.")
     return account
+
+
+def replay(receipt: Receipt, deposit: Deposit) -> Balance:
+    if receipt.amount != deposit.amount:
+        raise HTTPException(422, "The Idempotency-Key was used with another amount.")
+    return Balance(balance=receipt.balance)
 
 
 async def review(balance: int, amount: int) -> int:

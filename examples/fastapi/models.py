@@ -21,6 +21,17 @@ class Account(Base):
     balance: Mapped[int] = mapped_column(BigInteger, default=0)
 
 
+class Receipt(Base):
+    """The result of a deposit, for a retry with the same idempotency key."""
+
+    __tablename__ = "receipt"
+
+    account_id: Mapped[int] = mapped_column(primary_key=True)
+    key: Mapped[str] = mapped_column(primary_key=True)
+    amount: Mapped[int]
+    balance: Mapped[int] = mapped_column(BigInteger)
+
+
 class Report(Base):
     __tablename__ = "report"
 

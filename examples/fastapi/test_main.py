@@ -1,3 +1,5 @@
+import uuid
+
 import pytest
 from fastapi.testclient import TestClient
 from main import app
@@ -19,7 +21,8 @@ def balance(web):
 
 
 def deposit(web, amount, account=1):
-    return web.post(f"/accounts/{account}/deposits", json={"amount": amount})
+    headers = {"Idempotency-Key": str(uuid.uuid4())}
+    return web.post(f"/accounts/{account}/deposits", headers=headers, json={"amount": amount})
 
 
 def test_a_deposit_is_stored(web):

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"regexp"
 	"strconv"
 	"time"
 
@@ -19,7 +20,12 @@ import (
 const (
 	maxAmount     = 60_000
 	selectBalance = "select balance from account where id = $1"
+	updateBalance = "update account set balance = $2 where id = $1"
+	selectReceipt = "select amount, balance from receipt where account_id = $1 and key = $2"
+	insertReceipt = "insert into receipt (account_id, key, amount, balance) values ($1, $2, $3, $4)"
 )
+
+var validKey = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
 type service struct {
 	pool   *pgxpool.Pool
@@ -44,26 +50,60 @@ func (s *service) deposit(r *http.Request, id int64) (balance int64, err error) 
 	if err != nil {
 		return 0, err
 	}
+	key := r.Header.Get("Idempotency-Key")
+	if !validKey.MatchString(key) {
+		return 0, errBadKey
+	}
 
 	lease, err := s.client.Acquire(ctx, fmt.Sprintf("account/%d", id), fencepost.Options{})
-	if errors.Is(err, fencepost.ErrNotGranted) {
+	if denial, ok := errors.AsType[*fencepost.NotGrantedError](err); ok && denial.Reason != "slots_differ" {
 		return 0, &problem{http.StatusConflict, "The account is busy."}
-	} else if err != nil {
+	} else if failure, ok := errors.AsType[*fencepost.Error](err); ok && failure.Retryable {
 		slog.Warn("no lease", "error", err)
 		return 0, &problem{http.StatusServiceUnavailable, "Try again later."}
+	} else if err != nil {
+		return 0, err
 	}
 	defer lease.Release(ctx)
 
-	err = s.guard.Fenced(ctx, lease, func(ctx context.Context, tx pgx.Tx) error {
+	var earlier *receipt
+	err = s.guard.Fenced(ctx, lease, func(ctx context.Context, tx pgx.Tx) (err error) {
+		if earlier, err = findReceipt(ctx, tx, id, key); err != nil {
+			return err
+		}
 		return tx.QueryRow(ctx, selectBalance, id).Scan(&balance)
 	})
 	if err != nil {
 		return 0, err
 	}
+	if earlier != nil {
+		return earlier.replay(amount)
+	}
 	balance = review(balance, amount)
-	update := sqlfence.Statement{SQL: "update account set balance = $1 where id = $2", Args: []any{balance, id}}
-	_, err = s.guard.Write(ctx, lease, update)
+	_, err = s.guard.Write(ctx, lease,
+		sqlfence.Statement{SQL: updateBalance, Args: []any{id, balance}},
+		sqlfence.Statement{SQL: insertReceipt, Args: []any{id, key, amount, balance}})
 	return balance, err
+}
+
+// receipt is the result of a deposit, for a retry with the same idempotency key.
+type receipt struct{ amount, balance int64 }
+
+// findReceipt returns nil if the key is new.
+func findReceipt(ctx context.Context, tx pgx.Tx, id int64, key string) (*receipt, error) {
+	var found receipt
+	err := tx.QueryRow(ctx, selectReceipt, id, key).Scan(&found.amount, &found.balance)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return nil, nil
+	}
+	return &found, err
+}
+
+func (r *receipt) replay(amount int64) (balance int64, err error) {
+	if amount != r.amount {
+		return 0, errReusedKey
+	}
+	return r.balance, nil
 }
 
 func (s *service) show(r *http.Request, id int64) (balance int64, err error) {
@@ -96,7 +136,11 @@ type problem struct {
 
 func (p *problem) Error() string { return p.detail }
 
-var errNoAccount = &problem{http.StatusNotFound, "There is no such account."}
+var (
+	errNoAccount = &problem{http.StatusNotFound, "There is no such account."}
+	errBadKey    = &problem{http.StatusUnprocessableEntity, "The Idempotency-Key must have 1 to 64 letters, digits, hyphens or underscores."}
+	errReusedKey = &problem{http.StatusUnprocessableEntity, "The Idempotency-Key was used with another amount."}
+)
 
 // accountHandler returns the balance of an account. Its response is written only afterwards, so after its release.
 type accountHandler func(r *http.Request, id int64) (balance int64, err error)

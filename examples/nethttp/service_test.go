@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"log"
 	"net/http"
 	"net/http/httptest"
@@ -49,7 +50,9 @@ func expectDeposit(t *testing.T, s *service, account string, status int, change 
 	before := number(t, s, total)
 	response := httptest.NewRecorder()
 	body := strings.NewReader(`{"amount": 10}`)
-	s.routes().ServeHTTP(response, httptest.NewRequest("POST", "/accounts/"+account+"/deposits", body))
+	request := httptest.NewRequest("POST", "/accounts/"+account+"/deposits", body)
+	request.Header.Set("Idempotency-Key", rand.Text())
+	s.routes().ServeHTTP(response, request)
 	if added := number(t, s, total) - before; response.Code != status || added != change {
 		t.Fatalf("got %d and a change of %d, want %d and %d", response.Code, added, status, change)
 	}

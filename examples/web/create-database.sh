@@ -11,10 +11,19 @@ create table account (
   balance bigint not null default 0,
   domain text generated always as ('account/' || id::text) stored
 );
+create table receipt (
+  account_id integer not null references account,
+  key text not null,
+  amount integer not null,
+  balance bigint not null,
+  domain text generated always as ('account/' || account_id::text) stored,
+  primary key (account_id, key)
+);
 create table report (due_at timestamptz primary key, total bigint not null);
 insert into account (balance) values (0), (0), (0);
 SQL
 
 # Nobody can hold the lease of an account before its id is known, so an insert needs none.
 "${fencepost[@]}" fence migrate --at postgres:// \
-  --protect-column account=domain --only-operations account=update,delete --protect report=jobs/report
+  --protect-column account=domain --only-operations account=update,delete \
+  --protect-column receipt=domain --protect report=jobs/report

@@ -16,7 +16,8 @@ afterAll(async () => {
 });
 
 function deposit(id: string, amount: number) {
-  const request = new Request('http://localhost', { method: 'POST', body: JSON.stringify({ amount }) });
+  const headers = { 'idempotency-key': crypto.randomUUID() };
+  const request = new Request('http://localhost', { method: 'POST', headers, body: JSON.stringify({ amount }) });
   return POST(request, { params: Promise.resolve({ id }) });
 }
 

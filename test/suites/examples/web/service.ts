@@ -43,16 +43,30 @@ export class Replica extends Worker {
     return fetch(this.#url + path);
   }
 
-  /** Returns the status. */
-  async deposit(account: number, amount: number, limitMs = 120_000): Promise<number> {
+  /** Deposits with a new idempotency key, and returns the status. */
+  async deposit(account: number, amount: number, limitMs?: number): Promise<number> {
+    return (await this.depositWithKey(randomUUID(), account, amount, limitMs)).status;
+  }
+
+  /** Sends no header if `key` is undefined. */
+  async depositWithKey(
+    key: string | undefined,
+    account: number,
+    amount: number,
+    limitMs = 120_000,
+  ): Promise<{ status: number; body: string }> {
     const response = await fetch(`${this.#url}/accounts/${account}/deposits`, {
       method: 'POST',
-      headers: { 'content-type': 'application/json' },
+      // uvicorn closes a connection after a 500 without saying so, which would reset the next request.
+      headers: {
+        connection: 'close',
+        'content-type': 'application/json',
+        ...(key !== undefined && { 'idempotency-key': key }),
+      },
       body: JSON.stringify({ amount }),
       signal: AbortSignal.timeout(limitMs),
     });
-    await response.text();
-    return response.status;
+    return { status: response.status, body: (await response.text()).trim() };
   }
 }
 
@@ -117,8 +131,13 @@ export class Service {
   }
 
   /** Starts the first deposit into an account, and waits until the replica has read the balance and begun its review. */
-  async startReview(replica: Replica, account: number, amount: number): Promise<{ status: Promise<number> }> {
-    const status = replica.deposit(account, amount);
+  async startReview(
+    replica: Replica,
+    account: number,
+    amount: number,
+    key: string = randomUUID(),
+  ): Promise<{ status: Promise<number> }> {
+    const status = replica.depositWithKey(key, account, amount).then((response) => response.status);
     // A test that fails meanwhile kills the replica.
     status.catch(() => undefined);
     const reviews = `select count(*) from pg_stat_activity

@@ -50,7 +50,7 @@ it('the examples pass their linters and type checkers', async () => {
 describe.each(WEB_EXAMPLES)('$name', (example) => {
   it('passes its own tests', () => shell(example.test, variablesOf(server)));
 
-  it('rejects the write of a paused replica, and does not invite a retry', async () => {
+  it('rejects the write of a paused replica with a 500', async () => {
     const service = await Service.open(example, server, 1);
     const [paused, other] = await service.startTwoReplicas();
     const { status } = await service.startReview(paused, 1, 5_000);
@@ -64,12 +64,60 @@ describe.each(WEB_EXAMPLES)('$name', (example) => {
     await paused.until('the reason', () => paused.output.includes('stale'));
   });
 
-  it('does not invite a retry of a write that committed after the loss of its lease', async () => {
+  it('gives neither 409 nor 503 for a write that committed after the loss of its lease', async () => {
     const service = await Service.open(example, server, 1);
     const { status } = await service.startReview(await service.startReplica(), 1, 3_000);
     await service.cluster.expire('account/1');
     expect([200, 500]).toContain(await status);
     expect(await service.balance(1)).toBe(3_000);
+  });
+
+  it('applies each idempotency key once, and repeats its response', async () => {
+    const service = await Service.open(example, server, 1);
+    const [first, other] = await service.startTwoReplicas();
+    const stored = (balance: number) => ({ status: 200, body: JSON.stringify({ balance }) });
+    for (const key of [undefined, '', 'a b', 'ä', 'k'.repeat(65)])
+      expect(await first.depositWithKey(key, 1, 1), key).toMatchObject({ status: 422 });
+
+    // A failure of either write must undo the other.
+    const owner = await service.connect();
+    for (const table of ['account', 'receipt']) {
+      await owner.query(`alter table ${table} add constraint broken check (balance <> 5)`);
+      expect(await first.depositWithKey('failed', 2, 5)).toMatchObject({ status: 500 });
+      expect([await service.balance(2), await service.number('select count(*) from receipt')]).toEqual([0, 0]);
+      await owner.query(`alter table ${table} drop constraint broken`);
+    }
+    expect(await other.depositWithKey('failed', 2, 5)).toEqual(stored(5));
+
+    // This deposit commits after the loss of its lease, so its caller may get a 500.
+    const { status } = await service.startReview(first, 1, 3_000, 'unknown');
+    expect(await other.depositWithKey('unknown', 1, 3_000)).toMatchObject({ status: 409 });
+    await service.cluster.expire('account/1');
+    await status;
+    await first.kill();
+    expect(await other.depositWithKey('k'.repeat(64), 1, 7)).toEqual(stored(3_007));
+    expect(await other.depositWithKey('unknown', 1, 3_000)).toEqual(stored(3_000));
+    expect(await other.depositWithKey('unknown', 1, 8)).toMatchObject({ status: 422 });
+    expect(await service.balance(1)).toBe(3_007);
+    // Each account has its own keys.
+    expect(await other.depositWithKey('unknown', 3, 8)).toEqual(stored(8));
+  });
+
+  it('responds with 500 to a permanent error of the acquire', async () => {
+    const service = await Service.open(example, server, 1);
+    const replica = await service.startReplica();
+    // A semaphore and a schedule both reject every plain acquire of their name.
+    await service.observer.acquire('account/1', { slots: 2 });
+    const stop = new AbortController();
+    const schedule = service.observer.schedule(
+      'account/2',
+      { everyMs: 1_000 * MONTH_S, signal: stop.signal },
+      () => undefined,
+    );
+    await service.cluster.trigger('account/2');
+    expect([await replica.deposit(1, 1), await replica.deposit(2, 1)]).toEqual([500, 500]);
+    stop.abort();
+    await schedule;
   });
 
   it('never gives a sequential caller a 409', async () => {
