@@ -15,7 +15,7 @@ const forbid = (name, from, to, comment) => ({ name, comment, severity: 'error',
 const PURE = '^src/(core/|base/(?!os/))';
 const PUBLIC_WIRE = 'wire/(public|codec/|generated/(v1|google))';
 const FOR_CLIENTS = `client/|base/|${PUBLIC_WIRE}|wire/grpc-internals/(?!resolver|server-streams|short-cut)`;
-const BROWSER = '^src/(server/dashboard/|base/(group|domain|history|list-query|missed-work)[.]ts)';
+const BROWSER = '^src/(server/dashboard/|base/(group|domain|history|list-query|missed-work|shell-word)[.]ts)';
 const PORTS = 'api|storage|transport';
 const BELOW_SERVER = 'server/connection-pool[.]ts|core/|wire/|base/';
 

@@ -1,4 +1,4 @@
-import { shellWord } from '../output/shell-word.js';
+import { shellWord } from '../../base/shell-word.js';
 import type { CommandSpec, OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { readDirectory } from '../cert/names.js';

@@ -1,5 +1,5 @@
 /** `outbox status`, `retry` and `discard`. They accept any queue name, because `fencing.outbox_put` does. */
-import { shellWord } from '../output/shell-word.js';
+import { shellWord } from '../../base/shell-word.js';
 import type { PostgresConnection } from '../admin/postgres/connection.js';
 import {
   changeMessages,

@@ -1,5 +1,5 @@
 /** Reads a recorded protection of a MySQL or MariaDB table, and gives the command that restores it. */
-import { shellWord } from '../../output/shell-word.js';
+import { shellWord } from '../../../base/shell-word.js';
 import type { Protection } from '../../admin/store.js';
 
 /** The column `definition` of `fencing_protection`. */

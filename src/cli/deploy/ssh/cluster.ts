@@ -1,7 +1,7 @@
 /** Calls the cluster as an operator. A host has the program, so the operator's machine needs nothing but ssh. */
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { shellWord } from '../../output/shell-word.js';
+import { shellWord } from '../../../base/shell-word.js';
 import { FOLDER_VARIABLE } from '../../../client/client-folder.js';
 import type { Changes } from '../../cert/changes.js';
 import { EXIT, type Io } from '../../io.js';

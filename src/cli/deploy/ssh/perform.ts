@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { basename, resolve } from 'node:path';
-import { shellWord } from '../../output/shell-word.js';
+import { shellWord } from '../../../base/shell-word.js';
 import { RUNS_FILE, runsIn } from '../../../server/config/init-runs.js';
 import type { Changes } from '../../cert/changes.js';
 import { EXIT, type Io } from '../../io.js';

@@ -1,7 +1,7 @@
 /** Finds what would keep an installed node from working, before anything is installed. It changes nothing on a host. */
 import { parseAddress } from '../../../base/address.js';
 import { DISK_FLOOR_BYTES, MAX_BOOTSTRAP_CLOCK_SPREAD_MS } from '../../../base/limits.js';
-import { shellWord } from '../../output/shell-word.js';
+import { shellWord } from '../../../base/shell-word.js';
 import { type Node, portOf, sshHostOf } from '../deployment.js';
 import { DATA } from '../steps/on-host.js';
 import { storedSetting } from '../updates.js';

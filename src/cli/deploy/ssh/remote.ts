@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
-import { shellWord } from '../../output/shell-word.js';
+import { shellWord } from '../../../base/shell-word.js';
 import type { Io } from '../../io.js';
 import { isDown, SILENCE_S } from './down.js';
 import { type Outcome, type Running, startProgram } from './program.js';

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { fileFailure, keepOtherIncarnation } from '../../../server/backup/files.js';
-import { shellWord } from '../../output/shell-word.js';
+import { shellWord } from '../../../base/shell-word.js';
 import { SECRET } from '../../cert/changes.js';
 import { EXIT, type Io } from '../../io.js';
 import { type Outcome, type Running, startProgram } from './program.js';

@@ -1,5 +1,5 @@
 /** The steps that give the clients, and the host of the backups, their new files. */
-import { shellWord } from '../../output/shell-word.js';
+import { shellWord } from '../../../base/shell-word.js';
 import { isLoopback } from '../../../base/address.js';
 import { BACKUP_DOMAIN } from '../../../base/domain.js';
 import { FOLDER_VARIABLE } from '../../../client/client-folder.js';

@@ -1,5 +1,5 @@
 /** The steps for nodes that share a machine, where each runs from its folder. */
-import { shellWord } from '../../output/shell-word.js';
+import { shellWord } from '../../../base/shell-word.js';
 import type { Node } from '../deployment.js';
 import type { Hosts, Source } from './hosts.js';
 import { commandLine } from './shell.js';

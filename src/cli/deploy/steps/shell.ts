@@ -1,5 +1,5 @@
 /** Prints the steps as lines that an operator can paste into a shell. */
-import { shellWord } from '../../output/shell-word.js';
+import { shellWord } from '../../../base/shell-word.js';
 import type { Caller } from '../caller.js';
 import type { Request } from '../request.js';
 import {

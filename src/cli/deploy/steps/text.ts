@@ -1,6 +1,6 @@
 /** The wording that all printed steps share. */
 import { join } from 'node:path';
-import { shellWord } from '../../output/shell-word.js';
+import { shellWord } from '../../../base/shell-word.js';
 
 /** Returns the path of a file in the directory, as a word for the shell. */
 export type Path = (name: string) => string;

@@ -1,10 +1,6 @@
 /** The commands that the page shows for copying. */
+import { shellWord } from '../../../base/shell-word.js';
 import { utcMinute } from './local-time.js';
-
-/** Quotes a text, if necessary, so that a POSIX shell reads it as one word. The CLI quotes the same. */
-export function shellWord(text: string): string {
-  return /^[\w@:./=,+-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
-}
 
 function command(name: string, flags: readonly string[], operands: readonly string[]): string {
   // A domain may start with a hyphen.

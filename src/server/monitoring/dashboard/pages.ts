@@ -21,6 +21,7 @@ const BASE_MODULES = [
   '../../base/history.js',
   '../../base/list-query.js',
   '../../base/missed-work.js',
+  '../../base/shell-word.js',
 ];
 
 /** Moves those modules and their imports below `/dashboard/`, because a proxy may forward no other folder. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { shellWord } from '../../../../src/cli/output/shell-word.js';
+import { shellWord } from '../../../../src/base/shell-word.js';
 import { Child, type Result } from '../../../support/processes/child.js';
 import { note } from './note.js';
 import type { Outages } from './outages.js';

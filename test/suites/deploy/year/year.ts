@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
-import { shellWord } from '../../../../src/cli/output/shell-word.js';
+import { shellWord } from '../../../../src/base/shell-word.js';
 import { until } from '../../../support/until.js';
 import { Application, GRANT_FREEZE } from './application.js';
 import { Checker, type Site } from './checker.js';
