@@ -55,7 +55,8 @@ export function hearLeader(raft: Raft, leader: Member): void {
 
 /**
  * Leader stickiness: true if this node is the leader, or has heard from one within the minimum election timeout and does
- * not doubt it. A tolerated pause adds to that time, or the least patient follower would decide when the leader is replaced.
+ * not doubt it. The tolerated pause lengthens that timeout. Otherwise the follower with the fewest clients, whose tolerance is
+ * the shortest, could replace the leader early.
  */
 export function isSticky(raft: Raft): boolean {
   if (raft.role.type === 'leader') return true;

@@ -22,7 +22,7 @@ const SLOW_PAUSES = 4;
 /**
  * Returns the milliseconds for which a garbage collection may pause a healthy member, beyond the usual timeouts. An election
  * would only lengthen that pause, because the new leader must create a timer for each lease, and receive every open call again.
- * A follower assumes that the leader has as many clients as it has itself.
+ * A follower uses the number of its own clients as an estimate of the leader's.
  */
 export function pauseMs(context: Context): number {
   const forClients = timeoutsMs(context, context.health.watchdog.clients / NODE_CLIENTS_PER_PAUSE_TIMEOUT);
