@@ -112,6 +112,9 @@ export class Client implements AsyncDisposable {
    * Throws {@link LeaseLostError} in place of the result if the lease was lost before `work` returned. The work has then
    * run, perhaps beside another holder. An error of the work takes precedence. Throws {@link InvalidOptionsError} if
    * `work` returns a generator, whose body would run after the release.
+   *
+   * {@link close} aborts `lease.signal` too, without making `lease.state` `lost`. The work may then be incomplete, so
+   * the call throws a {@link LeaseLostError} whose `cause` has the code `CLOSED`.
    */
   async withLease<T>(domain: string, options: WithLeaseOptions, work: (lease: Lease) => Promise<T> | T): Promise<T> {
     checkWork('withLease', work);

@@ -39,7 +39,7 @@ type response struct {
 	}
 }
 
-// control is a process that speaks the protocol of docs/test-your-application.md#a-test-cluster-from-any-language.
+// control is a process that speaks the protocol that "fencepost dev --help" describes.
 type control struct {
 	// stop returns when the process has exited. Only then may stderr be read.
 	stop   func()

@@ -1,6 +1,6 @@
 /**
- * `fencepost dev --control`: a throw-away cluster that takes commands as JSON lines. See
- * docs/test-your-application.md#a-test-cluster-from-any-language.
+ * `fencepost dev --control`: a throw-away cluster that takes commands as JSON lines. The command's help
+ * describes them.
  */
 import { createInterface } from 'node:readline';
 import { errorMessage } from '../../base/error-message.js';

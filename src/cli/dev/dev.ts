@@ -27,8 +27,15 @@ export const spec: CommandSpec = {
   notes: `Uses the default ports (7101–7103, 7201–7203, 7301–7303, 7401–7403) if they are free. Otherwise the command chooses
 free ports, and prints the environment variables that point clients to them.
 
-Ctrl-C stops the nodes. With --control, closing standard input also stops them. See
-docs/test-your-application.md#a-test-cluster-from-any-language.`,
+Ctrl-C stops the nodes. With --control, closing standard input also stops them.
+
+With --control, the first line of the output is a JSON object with the fields ids, endpoints and apiEndpoints. Each line
+of the input is a JSON command, whose field op names a method of docs/test-your-application.md#methods. The method's
+argument goes into the field node, nodes or domain, as in {"op":"restart","node":"n2"}.
+
+Each command gets one line as its response, with the field ok, the command's id if it has one, and an error or the
+result. The result of trigger is dueAt, a time in ISO 8601. The result of supersede is a lease, which the process renews
+until you send the op release with its domain.`,
   exitCodes: `Exit codes: 0 stopped by a signal; 2 usage error, invalid configuration or a port in use; 3 with --control, a
 node cannot start. If all nodes exit by themselves, the command exits with the highest of their codes (see
 fencepost start --help).`,

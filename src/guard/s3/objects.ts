@@ -23,6 +23,11 @@ export interface FencedObjects {
    * `body` may be an unread Node.js stream, web stream or other async iterable of up to 156 GiB. The guard uploads it
    * in parts of 16 MiB and closes it. If the stream fails, the whole run fails. Work that has put a stream is never
    * repeated: if another writer commits first, the outcome is `stale` or `retry`.
+   *
+   * Make sure that a failure of the source reaches the guard. Join streams with `compose` or `pipeline`, because `pipe`
+   * forwards no errors. Await a child process's exit code inside the work, because the output of a killed process ends
+   * without an error. Give the stream an abort signal and the S3 client a request timeout, because the guard waits
+   * indefinitely for a stalled stream.
    */
   put(name: string, body: Uint8Array | string | AsyncIterable<Uint8Array | string>): Promise<void>;
   /** Removes the object when the call is applied. The object need not exist. */

@@ -188,7 +188,7 @@ it('go from a release, and its test cluster', SLOW, async (context) => {
     GOFLAGS: '-modcacherw -buildvcs=false',
   };
   const install = `${stepsOf('docs/start/install.md').join('')}go mod init worker
-    go mod edit -require github.com/jackc/pgx/v5@v5.7.6
+    go mod edit -require github.com/jackc/pgx/v5@v5.14.1
     ${manualBlock('From a release')}`;
   const test = `${save('main_test.go', GO_TEST_HEAD + blocksIn(TESTS, 'go').join(''))}go test -v .`;
   expect(await followFromRelease(context, 'go', install, test, variables)).toContain('--- PASS: TestALossStopsTheWork');

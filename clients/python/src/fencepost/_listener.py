@@ -27,7 +27,12 @@ _IDLE_WAIT = 3600.0
 
 @dataclass(frozen=True)
 class LeaseEvent:
-    """The end of a wait, the end of a lease, or a rejection at a fence. docs/guides/telemetry.md has the types."""
+    """The end of a wait, the end of a lease, or a rejection at a fence.
+
+    A wait ends with `acquired` or `not_acquired`. Exactly one of `released` and `lost` follows `acquired`.
+    `lost_before_release` follows `released` if the response showed that the lease had already ended. `rejected` says
+    that a fence has rejected the lease, perhaps after its end.
+    """
 
     type: EventType
     domain: str
