@@ -10,8 +10,8 @@ import (
 )
 
 // Elect waits without a time limit for the lease on domain, and then calls lead as [Client.WithLease] calls its work.
-// If the lease is lost, Elect campaigns again once lead has returned. A previous leader in another process may still be
-// running, and only a guard stops its writes.
+// If the lease is lost, or lead returns the error of [Lease.Check] in jeopardy, Elect campaigns again once lead has
+// returned. A previous leader in another process may still be running, and only a guard stops its writes.
 //
 // Elect returns the result of lead if the lease was not lost. It also returns when ctx ends, when the client is closed,
 // or after an error that no retry can overcome. It ignores [Options.Wait]. [Options.OnRetry] gets each loss, together
@@ -36,6 +36,10 @@ func (c *Client) elect(ctx context.Context, domain string, options Options, lead
 			return err
 		}
 		interruption, err := runAndRelease(ctx, []*Lease{lease}, func(ctx context.Context) error { return lead(ctx, lease) })
+		// A short pause must not end an election that a longer one would continue.
+		if loss, ok := errors.AsType[*LostError](err); ok && loss.Reason == reasonJeopardy && interruption == nil {
+			interruption, err = err, nil
+		}
 		if !errors.Is(interruption, ErrLost) {
 			return interrupted(interruption, err)
 		}

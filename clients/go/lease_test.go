@@ -259,6 +259,20 @@ func TestElectCampaignsAgainAfterALoss(t *testing.T) {
 		"the work returned: context canceled")
 }
 
+func TestElectCampaignsAgainAfterACheckInJeopardy(t *testing.T) {
+	client := connect(t, Config{}, newFakeNode(t))
+	terms := 0
+	must(t, client.Elect(testContext(t), "a", Options{}, func(_ context.Context, lease *Lease) error {
+		client.renewer.mu.Lock()
+		defer client.renewer.mu.Unlock()
+		if terms++; terms == 1 {
+			client.jump(testTTL * 3 / 4)
+		}
+		return lease.Check()
+	}))
+	equal(t, terms, 2)
+}
+
 func TestElectEndsWhenNoRetryCanHelp(t *testing.T) {
 	node := newFakeNode(t)
 	node.on("Acquire", failWith("PERMISSION_DENIED", "not-done"),

@@ -162,7 +162,8 @@ export class Client implements AsyncDisposable {
    * Resolves with the result of `lead` if it returns while the lease is held, or after `options.signal` has aborted.
    * Resolves with undefined if that signal ends the campaign, or if `lead` throws that signal's abort error.
    *
-   * A guard's stale error or timeout also starts a new campaign, if the lease turns out to be lost.
+   * A guard's stale error or timeout also starts a new campaign, if the lease turns out to be lost. So does the error of
+   * `lease.check()` in jeopardy.
    *
    * Rejects if `lead` throws any other error that `stop` did not cause, and on a {@link FencepostError} that is not retryable.
    * Retryable errors go to `options.onRetry`, and the campaign continues. No lease is held once the promise settles.

@@ -306,6 +306,8 @@ export class LeaseLostError extends FencepostError {
   readonly ended: EndInfo | undefined;
   /** True if the lease's `progressTimeoutMs` has passed, and otherwise absent. */
   declare readonly noProgress?: true;
+  /** True if the lease's `check` has failed only because of a jeopardy, which a renewal can end, and otherwise absent. */
+  declare readonly jeopardy?: true;
 
   /** `denial` is the error with which a node denied a renewal, if none has succeeded since. It becomes the `cause`. */
   constructor(
@@ -335,6 +337,7 @@ export class LeaseLostError extends FencepostError {
     this.token = token;
     this.ended = ended;
     if (noProgress) this.noProgress = true;
+    if (cause === 'jeopardy') this.jeopardy = true;
   }
 }
 

@@ -284,7 +284,7 @@ def test_only_a_renewal_after_a_clock_jump_ends_the_jeopardy(node, scripted, sus
     until(lambda: node.received["Renew"])
     assert not lease.in_jeopardy()
     monkeypatch.setattr(fencepost._clock, "unix_time", lambda: real() + 4000)
-    assert (lease.in_jeopardy(), lease.state, lease.is_held()) == (True, "held", False)
+    assert (lease.in_jeopardy(), lease.state, lease.is_held()) == (True, "held", True)
     with pytest.raises(fencepost.LeaseLostError, match="jeopardy"):
         lease.check()
     assert not lease.wait_ended(0)
@@ -294,6 +294,18 @@ def test_only_a_renewal_after_a_clock_jump_ends_the_jeopardy(node, scripted, sus
     respond.release()
     until(lambda: not lease.in_jeopardy())
     lease.check()
+
+
+def test_elect_campaigns_again_after_a_check_in_jeopardy(scripted):
+    terms = []
+
+    def lead(lease):
+        terms.append(lease)
+        if len(terms) == 1:
+            raise fencepost.LeaseLostError(lease.domain, lease.token, "jeopardy")
+        return "done"
+
+    assert scripted.elect("a", lead) == "done"
 
 
 def test_a_broken_lifeline_alone_fails_no_check(scripted):

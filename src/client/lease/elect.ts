@@ -3,7 +3,7 @@ import { isError } from '../../base/is-error.js';
 import { codesOf } from '../../base/error-codes.js';
 import { CAMPAIGN_PAUSE_MS, LEADER_STOP_MS } from '../../base/protocol-times.js';
 import { follow, onAbort } from '../abort.js';
-import { FencepostError } from '../errors.js';
+import { FencepostError, LeaseLostError } from '../errors.js';
 import { type AcquireOptions, checkResult } from '../options.js';
 import { pause } from '../pause.js';
 import type { Runtime } from '../runtime.js';
@@ -115,6 +115,8 @@ async function leadOnce<T>(
   } catch (error) {
     if (stop.signal.aborted && isCausedByAbort(error, stop.signal.reason)) return undefined;
     setWorkFailure(lease, { error });
+    // A short pause must not end an election that a longer one would continue.
+    if (error instanceof LeaseLostError && error.jeopardy === true) return undefined;
     const codes = codesOf(error);
     if (LOSS_CODES.some((code) => codes.has(code)) && (await wasDeposed(lease))) return undefined;
     throw error;

@@ -80,6 +80,19 @@ describe('elect', () => {
     expect(time.timers).toBe(0);
   });
 
+  test('campaigns again if a check has ended lead in jeopardy, also after a renewal', async () => {
+    const { time, terms, term } = candidate();
+    await time.run(100);
+    time.stall(0.75 * TTL);
+    const checked = Promise.try(() => term(0).lease.check());
+    await expect(checked).rejects.toMatchObject({ code: 'LEASE_LOST', jeopardy: true });
+    await time.run(100);
+    expect(term(0).lease.state).toBe('held');
+    await checked.catch(term(0).fail);
+    await time.run(100);
+    expect(terms).toHaveLength(2);
+  });
+
   test('campaigns again after a loss, under a new token, but only once lead has returned', async () => {
     const world = candidate();
     const { time, net, terms, term, elected } = world;

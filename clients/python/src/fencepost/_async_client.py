@@ -101,9 +101,9 @@ class AsyncClient(BaseClient):
                 async with lease:
                     with self._around_work([lease]):
                         return await self._lead_while_held(lease, lead)
-            except LeaseLostError, StaleTokenError, WorkTimeoutError:
+            except (LeaseLostError, StaleTokenError, WorkTimeoutError) as error:
                 lease._raise_if_closed()
-                if not lease._was_deposed():
+                if not lease._was_deposed(error):
                     raise
 
     async def schedule(

@@ -120,9 +120,9 @@ class Client(BaseClient):
             try:
                 with lease, self._around_work([lease]):
                     return run_work(lead, lease)
-            except LeaseLostError, StaleTokenError, WorkTimeoutError:
+            except (LeaseLostError, StaleTokenError, WorkTimeoutError) as error:
                 lease._raise_if_closed()
-                if not lease._was_deposed():
+                if not lease._was_deposed(error):
                     raise
 
     def schedule(

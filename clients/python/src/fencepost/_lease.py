@@ -74,8 +74,8 @@ class BaseLease:
         return self._holding.state()
 
     def is_held(self) -> bool:
-        """Reads the clock and returns whether `check` passes."""
-        return not self._holding.doubts_clocks() and self.remaining() > 0
+        """Reads the clock and returns whether the state is `held`. Unlike `check`, it ignores a jeopardy."""
+        return self.remaining() > 0
 
     def in_jeopardy(self) -> bool:
         """Reads the clocks and returns whether the lease is held, but its safe deadline is unreliable.
@@ -146,9 +146,11 @@ class BaseLease:
         if reporter := self._holding.reporter:
             reporter.work_ended(self._holding.reported_failure if error is None else error)
 
-    def _was_deposed(self) -> bool:
-        """Whether an election continues. A child that was forked during a term does not campaign."""
-        return self._loss() is not None and not self._holding.inherited
+    def _was_deposed(self, error: Exception) -> bool:
+        """Whether an election continues after `error`. A child that was forked during a term does not campaign."""
+        # A short pause must not end an election that a longer one would continue.
+        was_in_jeopardy = isinstance(error, LeaseLostError) and error.reason == "jeopardy"
+        return (was_in_jeopardy or self._loss() is not None) and not self._holding.inherited
 
     def _raise_if_interrupted(self) -> None:
         if error := self._loss():
