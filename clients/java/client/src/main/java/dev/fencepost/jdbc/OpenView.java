@@ -17,7 +17,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /**
  * Replaces the session of Spring's "open EntityManager in view" by a new one, for one call of {@code fenced}. A program
- * expects a view's entities to be saved, so a change that the new session would not save fails the call.
+ * expects the entities of its earlier calls to be saved, so a change that the new session would not save fails the call.
  */
 final class OpenView implements AutoCloseable {
   /** The entities of the earlier calls beside each view. */
@@ -34,6 +34,12 @@ final class OpenView implements AutoCloseable {
     this.factory = factory;
     this.holder = holder;
     view = holder.getEntityManager().unwrap(SessionImplementor.class);
+    // No listener sees the work read such an entity.
+    if (SessionRules.holdsEntities(view)) {
+      throw Guards.unsafeUse("The request's EntityManager (Spring's open view) holds entities from before the fence, which may "
+          + "miss the previous holder's writes. Call entityManager.clear() first, or set spring.jpa.open-in-view=false. Then "
+          + "find each entity inside the work: guard.fenced(lease, () -> repository.findById(id).orElseThrow().change()).");
+    }
     detached = DETACHED.computeIfAbsent(view, _ -> SessionRules.weakSet());
     snapshots = detached.stream().map(entity -> new EntitySnapshot(view, entity)).toList();
     requireUnchanged();
@@ -68,7 +74,7 @@ final class OpenView implements AutoCloseable {
   }
 
   void requireUnchanged() {
-    if (!view.isDirty() && snapshots.stream().noneMatch(EntitySnapshot::hasChanged)) return;
+    if (snapshots.stream().noneMatch(EntitySnapshot::hasChanged)) return;
     throw Guards.unsafeUse("An entity from outside the fenced work has unsaved changes. The work has a new EntityManager, "
         + "so find the entity inside it: guard.fenced(lease, () -> repository.findById(id).orElseThrow().change()).");
   }

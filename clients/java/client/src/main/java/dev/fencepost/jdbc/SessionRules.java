@@ -54,8 +54,7 @@ final class SessionRules implements AutoCloseable {
   SessionRules(EntityManager entities) {
     Library.HIBERNATE.require(Version.getVersionString());
     session = entities.unwrap(SessionImplementor.class);
-    var held = session.getStatistics();
-    if (held.getEntityCount() > 0 || held.getCollectionCount() > 0) {
+    if (holdsEntities(session)) {
       throw Guards.unsafeUse("The EntityManager holds entities from before the fence, which may miss the previous holder's "
           + "writes. Load them in a new one: JpaFence.fenced(factory, lease, entities -> ...), or with Spring "
           + "guard.fenced(lease, () -> ...) outside @Transactional.");
@@ -68,6 +67,11 @@ final class SessionRules implements AutoCloseable {
     session.setCacheMode(CacheMode.IGNORE);
     ACTIVE.put(session, this);
     ofThread.push(this);
+  }
+
+  static boolean holdsEntities(Session session) {
+    var held = session.getStatistics();
+    return held.getEntityCount() > 0 || held.getCollectionCount() > 0;
   }
 
   /** JPA's own {@code isJoinedToTransaction} is false in Hibernate's local transactions. */

@@ -65,8 +65,8 @@ public final class SpringFence {
    * Runs the work in a new transaction of the manager, with the promises and errors of {@link Fence#fenced(DataSource,
    * List, FenceOptions, Fence.Work)}. Any exception rolls it back, also a checked one. The work runs at most once.
    *
-   * <p>With JPA, the work has a new entity manager, also beside an open view. The work bypasses Hibernate's caches, and
-   * cannot save an entity that it has not loaded or created. Its entities are detached afterwards.
+   * <p>With JPA, the work has a new entity manager, and an open view must hold no entity. The work bypasses Hibernate's
+   * caches, and cannot save an entity that it has not loaded or created. Its entities are detached afterwards.
    *
    * @throws GuardException with the code {@code UNSAFE_USE} inside another transaction, or for an entity from outside
    * @throws IllegalArgumentException unless the manager is for JDBC, or for JPA on Hibernate

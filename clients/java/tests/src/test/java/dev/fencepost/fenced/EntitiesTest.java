@@ -133,15 +133,15 @@ final class EntitiesTest {
   }
 
   @Test
-  void fencedLeavesAnOpenViewAlone() throws Exception {
+  void fencedNeedsAnOpenViewWithoutEntities() throws Exception {
     jpa.inView(() -> {
       var held = findItem();
-      jpa.entities().createQuery("from kit", Kit.class).getResultList();
       other.update("update item set n = 10");
+      assertRejected("UNSAFE_USE", () -> fenced(() -> findItem().n = held.n + 1));
+      jpa.entities().clear();
       assertEquals(11, fenced(() -> ++findItem().n));
-      assertNotSame(held, fenced(this::findItem));
-      assertSame(held, findItem());
-      assertEquals(0, held.n);
+      assertEquals(11, fenced(this::findItem).n);
+      assertEquals(11, findItem().n);
       return null;
     });
     assertEquals(11, total());
@@ -164,13 +164,11 @@ final class EntitiesTest {
 
   @Test
   void aChangeThatWouldNotBeSavedFailsTheCall() throws Exception {
-    for (boolean isFromView : List.of(true, false)) {
-      jpa.inView(() -> {
-        var outside = isFromView ? findItem() : fenced(this::findItem);
-        assertRejected("UNSAFE_USE", () -> fenced(() -> findItem().n++ + outside.n++));
-        return null;
-      });
-    }
+    jpa.inView(() -> {
+      var earlier = fenced(this::findItem);
+      assertRejected("UNSAFE_USE", () -> fenced(() -> findItem().n++ + earlier.n++));
+      return null;
+    });
     assertEquals(0, total());
   }
 
