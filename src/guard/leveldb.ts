@@ -54,13 +54,14 @@ export interface LevelDatabase<K, V> {
   batch(operations: LevelOperation<K, V>[], options: { sync: true }): Promise<void>;
   /** Returns the default encoding of keys, by which the guard finds the work's own changes. */
   keyEncoding(): { encode(key: K): string | Uint8Array };
-  /** Returns the default encoding of values. */
-  valueEncoding(): { encode(value: V): string | Uint8Array; decode(stored: never): V };
 }
 
 /** The handle through which the work of `fenced` reads and writes data. It throws once the work has ended. */
 export interface FencedData<K, V> {
-  /** Reads a value, or undefined if there is none. It sees the work's own earlier changes. */
+  /**
+   * Reads the stored value, or undefined if there is none. Rejects with a {@link GuardError} for a key that the work has
+   * changed, because the work might expect either its old or its new value.
+   */
   get(key: K): Promise<V | undefined>;
   /** Adds a put to the batch that is written after the work. Throws a TypeError if `key` starts with `!fencepost!`. */
   put(key: K, value: V): void;
@@ -205,7 +206,7 @@ function collectChanges<K, V, T>(
   operations: LevelOperation<K, V>[],
   work: LevelWork<K, V, T>,
 ): { readonly result: Promise<T>; readonly stop: () => void } {
-  const changes = new Map<string, Change<K, V>>();
+  const changed = new Set<string>();
   const idOf = (key: K): string => Buffer.from(db.keyEncoding().encode(key)).toString('latin1');
   let open = true;
   const check = (): void => {
@@ -215,18 +216,18 @@ function collectChanges<K, V, T>(
   const change = (operation: Change<K, V>): void => {
     check();
     if (isFenceKey(operation.key)) throw new TypeError(`keys that begin with ${PREFIX} are reserved for fences`);
-    changes.set(idOf(operation.key), operation);
+    changed.add(idOf(operation.key));
     operations.push(operation);
   };
   const data: FencedData<K, V> = {
     async get(key) {
       check();
-      const own = changes.get(idOf(key));
-      if (own === undefined) return db.get(key);
-      if (own.type === 'del') return undefined;
-      // The work gets the value as the database would return it, and cannot change the batch through it.
-      const encoding = db.valueEncoding();
-      return encoding.decode(encoding.encode(own.value) as never);
+      if (!changed.has(idOf(key))) return db.get(key);
+      throw new GuardError(
+        'UNSAFE_USE',
+        'the work has changed this key, and the change is not stored yet: read each key before you change it, and keep ' +
+          'its new value in a variable',
+      );
     },
     put(key, value) {
       change({ type: 'put', key, value });

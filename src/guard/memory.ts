@@ -38,7 +38,7 @@ export type { WorkTimeOptions } from './core/timeout.js';
 export interface Act<R> {
   /**
    * Runs one effect on the resource and settles with its result. `signal` aborts when the work times out; a cancellable
-   * effect should listen to it. Under a shared lease it rejects with a TypeError, because the effect may write.
+   * effect should listen to it. Under a shared lease it rejects with a {@link GuardError}, because the effect may write.
    */
   <T>(effect: Effect<R, T>): Promise<T>;
   /** Does the same for an effect that only reads, also under a shared lease. The guard cannot check that it only reads. */

@@ -85,7 +85,6 @@ class LevelStore implements GuardedStore {
   async writeLosingResponse(...[lease, item, value]: Parameters<NonNullable<GuardedStore['writeLosingResponse']>>) {
     const losing = levelFence<string, string>({
       keyEncoding: () => this.#db.keyEncoding(),
-      valueEncoding: () => this.#db.valueEncoding(),
       get: (key: string, ...rest: []) => this.#db.get(key, ...rest),
       batch: async (...args: Parameters<typeof this.batch>) => {
         await this.batch(...args);

@@ -30,7 +30,7 @@ async function reopen(): Promise<void> {
   fence = levelFence(db);
 }
 
-const encodings = () => ({ keyEncoding: () => db.keyEncoding(), valueEncoding: () => db.valueEncoding() });
+const encodings = () => ({ keyEncoding: () => db.keyEncoding() });
 
 const put = (of: FencedLease, value: string, key = 'x') =>
   outcomeOf(
@@ -39,16 +39,14 @@ const put = (of: FencedLease, value: string, key = 'x') =>
     }),
   );
 
-test('the work reads its own changes, as the database would return them', async () => {
-  const accounts = db.sublevel<string, { balance: number }>('accounts', { valueEncoding: 'json' });
-  const found = await levelFence(accounts).fenced(lease(5), async (data) => {
-    for (const amount of [500, 10]) data.put('a', { balance: ((await data.get('a'))?.balance ?? 0) + amount });
-    Object.assign((await data.get('a')) ?? {}, { balance: 0 });
-    data.put('b', { balance: 1 });
-    data.del('b');
-    return data.get('b');
+test.each(['put', 'del'] as const)('the work cannot read a key after its own %s', async (change) => {
+  await db.put('a', 'stored');
+  const call = fence.fenced(lease(5), async (data) => {
+    data[change]('a', 'changed');
+    return data.get('a');
   });
-  expect([await accounts.get('a'), found]).toEqual([{ balance: 510 }, undefined]);
+  await expect(call).rejects.toMatchObject({ code: 'UNSAFE_USE' });
+  expect(await db.get('a')).toBe('stored');
 });
 
 test('fenced keeps its promises', () =>

@@ -10,6 +10,8 @@ import type { LeaseInput } from './types.js';
 
 /** The part of `advance` that depends on the server. */
 export interface Joiner<Tx> {
+  /** The limit of a joined transaction without the option `limitMs`. Default: that of `fenced`. */
+  readonly limitMs?: number;
   /** Calls `advance_all`. Throws a TypeError if `tx` is not in a transaction. */
   join(tx: Tx, limitMs: number, leases: string): Promise<Report>;
   /** Makes sure that nothing of the transaction can commit. */
@@ -48,7 +50,8 @@ export function advanceSql<Tx>(
       checkNoHazard(tx);
       // MySQL and MariaDB cannot tell that themselves.
       if (isSavepoint(tx)) throw savepointError();
-      const report = await joiner.join(tx, limitOf(options, call), leasesJson(call.leases));
+      const limitMs = options.limitMs ?? joiner.limitMs ?? limitOf(options, call);
+      const report = await joiner.join(tx, limitMs, leasesJson(call.leases));
       isAbandoned = joiner.abandonsRejected === true && !['ready', 'raised'].includes(report.status);
       accept(Object(tx) as object, call, report);
     } catch (error) {

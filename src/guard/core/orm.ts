@@ -284,14 +284,14 @@ const prisma8: Library<Prisma8> = {
 };
 
 interface Prisma7 {
-  $transaction(work: Work<Prisma7>, options: { readonly timeout: number; readonly maxWait: number }): Result;
+  $transaction(work: Work<Prisma7>, options: { readonly timeout: number }): Result;
   $queryRawUnsafe(text: string): Result;
   $executeRawUnsafe(text: string, ...values: readonly unknown[]): PromiseLike<number>;
 }
 
 /**
  * The longest delay of a timer. Prisma 7's own timeout, 5 s by default, cannot be turned off. It would count the wait for
- * the fence as well as the work, and the guard already limits both. Its `maxWait` would fail a call where a pool lets it wait.
+ * the fence as well as the work, and the guard already limits both.
  */
 const PRISMA_TIMEOUT_MS = 2 ** 31 - 1;
 
@@ -300,7 +300,7 @@ const prisma7: Library<Prisma7> = {
   databaseOf: () => undefined,
   adapterOf(db) {
     const made = adapter<Prisma7>({
-      transaction: (work) => db.$transaction(work, { timeout: PRISMA_TIMEOUT_MS, maxWait: PRISMA_TIMEOUT_MS }),
+      transaction: (work) => db.$transaction(work, { timeout: PRISMA_TIMEOUT_MS }),
       execute: (tx, text) => tx.$queryRawUnsafe(text),
       write: (tx, text, values) => tx.$executeRawUnsafe(text, ...values),
     });

@@ -26,6 +26,7 @@ export function workTimeoutOf({ workTimeoutMs = DEFAULT_WORK_MS }: WorkTimeOptio
 export class WorkTimeoutError extends GuardError {
   constructor(message: string, options?: ErrorOptions) {
     super('WORK_TIMEOUT', message, options);
+    this.name = 'WorkTimeoutError';
   }
 }
 

@@ -14,7 +14,7 @@ import { MIN_LIMIT_MS } from './transaction.js';
 export interface PostgresTransactionsOptions extends ObserverOptions {
   /**
    * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
-   * 100 to 3 600 000. Default: the lease's TTL, or 3 000 for a lease without one.
+   * 100 to 3 600 000. Default: the lease's TTL, or 3 000 for `advance` and for a lease without a TTL.
    *
    * The server ends a transaction that takes longer, even if this process is paused.
    */

@@ -68,7 +68,7 @@ export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retr
 export interface PostgresFenceOptions extends ObserverOptions {
   /**
    * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
-   * 100 to 3 600 000. Default: the lease's TTL, or 3 000 for a lease without one.
+   * 100 to 3 600 000. Default: the lease's TTL, or 3 000 for `advance` and for a lease without a TTL.
    *
    * The guard rolls back work that takes longer. If this process is paused, the server ends the transaction.
    */

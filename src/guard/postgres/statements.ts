@@ -22,6 +22,7 @@ const ACTIVE_TRANSACTION = '25001';
 
 /** Runs the guard's statements through an adapter's `execute`. */
 export class Statements<Tx> implements Joiner<Tx> {
+  readonly limitMs = 3_000;
   readonly #adapter: Pick<TransactionAdapter<Tx>, 'execute'>;
   /** Whether the adapter has been seen to keep two statements in one transaction. */
   #verified = false;

@@ -123,6 +123,17 @@ describeEach(POSTGRES)('$name', (kind) => {
       paused.release(true);
     });
 
+    it('limits a joined transaction to 3 s, whatever the TTL', async () => {
+      const client = await db.pool.connect();
+      await client.query('begin');
+      await postgresFence(db.pool).advance(client, { ...lease(5), ttlMs: 600_000 });
+      const setting = major >= 17 ? 'transaction_timeout' : 'idle_in_transaction_session_timeout';
+      const { rows } = await client.query('select setting::int from pg_settings where name = $1', [setting]);
+      await client.query('rollback');
+      client.release();
+      expect(rows).toEqual([{ setting: 3_000 }]);
+    });
+
     it('keeps the first limit of a transaction when a higher one follows', async () => {
       const paused = await db.pool.connect();
       paused.on('error', () => undefined);

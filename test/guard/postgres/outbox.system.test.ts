@@ -352,12 +352,26 @@ describeEach(POSTGRES)('$name', (kind) => {
         expect(await setAside()).toEqual([]);
         await db.pool.query("update fencing.outbox set retry_at = now(), give_up_at = give_up_at - interval '72 h'");
         await mailWith({ deliver: fail }).deliverDue(mailer(2));
-        expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/parked after attempt 3: "Error: down"/));
+        expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/attempt 3: "Error: down".*later messages/));
         const receiver = new Receiver();
         expect(await dispatcher(receiver.deliver).deliverDue(mailer(2))).toEqual(applied(0));
         await db.pool.query(sql);
         for (let at = 0; at < 2; at++) await dispatcher(receiver.deliver).deliverDue(mailer(2));
         expect(receiver.payloads).toEqual(payloads);
+      });
+
+      it('causes a warning when the defaults let it block its domain', async () => {
+        using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+        await put(5, 'paid');
+        await mailWith({ deliver: fail }).deliverDue(mailer(1));
+        expect(warn).not.toHaveBeenCalled();
+        await db.pool.query('update fencing.outbox set attempts = 9, retry_at = now()');
+        await mailWith({ deliver: fail }).deliverDue(mailer(1));
+        expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/has failed 10 times: "Error: down"/));
+        await due();
+        const deliver = () => Promise.reject(new DeliveryError('no user', { park: true }));
+        await mailWith({ deliver, onParked: vi.fn() }).deliverDue(mailer(1));
+        expect(warn).toHaveBeenLastCalledWith(expect.stringMatching(/is parked.*later messages/));
       });
 
       it('is reported when its delivery or a claim parks it', async () => {

@@ -85,7 +85,7 @@ function messageOf({ id, domain, token, attempt }: Claimed, json: string): Store
     domain,
     token: BigInt(token),
     get payload() {
-      parsed ??= { value: parseExactly(json) };
+      parsed ??= { value: parseExactly(json, Number(attempt)) };
       return parsed.value;
     },
     attempt: Number(attempt),
@@ -95,9 +95,12 @@ function messageOf({ id, domain, token, attempt }: Claimed, json: string): Store
   return Object.defineProperty(serializable(message), 'json', { enumerable: false });
 }
 
-function parseExactly(json: string): unknown {
-  if (losesDigits(json)) throw new RangeError('message.payload would round a number of the payload: use message.json');
-  return JSON.parse(json);
+function parseExactly(json: string, attempt: number): unknown {
+  if (!losesDigits(json)) return JSON.parse(json);
+  const error = new RangeError('message.payload would round a number of the payload: use message.json');
+  // The error counts as a failed delivery, which only the table records. No retry can correct it.
+  if (attempt === 1) process.emitWarning(error);
+  throw error;
 }
 
 function losesDigits(json: string): boolean {

@@ -8,7 +8,7 @@ import { withTimeout } from '../../core/timeout.js';
 import type { FencedLease, LeaseInput, Outcome } from '../../core/types.js';
 import { poolDriver } from '../fenced.js';
 import { checkPool, codeOf, type FencedTransaction, type PostgresPool, warnOfLostConnections } from '../transaction.js';
-import { senderOf, textOf } from './delivery.js';
+import { senderOf } from './delivery.js';
 import { outboxDomain } from './enqueue.js';
 import {
   exchange,
@@ -23,7 +23,8 @@ import {
 import { payloadReader } from './large-payloads.js';
 import { largePlaces, runLoop } from './loop.js';
 import { withGrace } from './stopping.js';
-import type { DispatcherOptions, OutboxDispatcher, ParkedMessage } from './types.js';
+import type { DispatcherOptions, OutboxDispatcher } from './types.js';
+import { parkedReporter, warningOfFailures, warnOfOutage } from './warnings.js';
 
 export const DEFAULT_CONCURRENCY = 16;
 export const MAX_CONCURRENCY = 1_000;
@@ -39,7 +40,6 @@ const LIMIT_MS = 10_000;
 export const SILENCE_MS = 3 * LIMIT_MS;
 /** The SQLSTATE of a character that the database's encoding lacks. */
 const UNTRANSLATABLE = '22P05';
-const WARNING_INTERVAL_MS = 60_000;
 
 /**
  * Creates a dispatcher for one queue in the pool's database. Throws a TypeError if an option is invalid.
@@ -49,8 +49,9 @@ const WARNING_INTERVAL_MS = 60_000;
  */
 export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions): OutboxDispatcher {
   const rules = rulesOf(options);
-  const { queue, onParked = warnOfParked(queue), onRetry = warnOfOutage(queue) } = options;
-  const send = senderOf(options, payloadReader(pool, queue, SILENCE_MS));
+  const { queue, onRetry = warnOfOutage(queue) } = options;
+  const onParked = parkedReporter(options);
+  const send = warningOfFailures(options, senderOf(options, payloadReader(pool, queue, SILENCE_MS)));
   const { concurrency = DEFAULT_CONCURRENCY, stopGraceMs = 0 } = options;
   checkRange('concurrency', concurrency, 1, MAX_CONCURRENCY);
   checkRange('stopGraceMs', stopGraceMs, 0, MAX_GRACE_MS);
@@ -172,22 +173,4 @@ function rulesOf({ queue, maxAttempts, retryForMs, keepOrder = true }: Dispatche
 function checkRange(name: string, value: number | undefined, min: number, max: number): void {
   if (value !== undefined && (!Number.isInteger(value) || value < min || value > max))
     throw new TypeError(`${name} must be an integer from ${min} to ${max}, not ${value}`);
-}
-
-function warnOfParked(queue: string): (message: ParkedMessage) => void {
-  return ({ id, domain, attempts, error }) => {
-    process.emitWarning(
-      `message ${id} of ${domain} is parked after attempt ${attempts}: ${JSON.stringify(error)}. ` +
-        `Run fencepost outbox status ${queue}`,
-    );
-  };
-}
-
-function warnOfOutage(queue: string): (error: unknown) => void {
-  let warnedAt = -Infinity;
-  return (error) => {
-    if (performance.now() - warnedAt < WARNING_INTERVAL_MS) return;
-    warnedAt = performance.now();
-    process.emitWarning(`the dispatcher of the outbox ${queue} waits for its database: ${textOf(error)}`);
-  };
 }

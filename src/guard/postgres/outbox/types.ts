@@ -66,7 +66,10 @@ export interface DispatcherOptions extends WorkTimeOptions, ObserverOptions {
    * Default: 0.
    */
   readonly stopGraceMs?: number;
-  /** Called for each message that this dispatcher parks. If it throws, the dispatcher stops. Default: a process warning. */
+  /**
+   * Called for each message that this dispatcher parks. If it throws, the dispatcher stops. A process warning reports the
+   * message too, unless you give both this option and `keepOrder`.
+   */
   readonly onParked?: (message: ParkedMessage) => void;
   /**
    * Called with each database error after which `run` continues, and the milliseconds since the database last served

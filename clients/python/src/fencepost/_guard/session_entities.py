@@ -12,7 +12,10 @@ from weakref import WeakKeyDictionary, WeakSet
 
 from .._errors import StaleInstanceError, UnsafeUseError
 
-_NEW_SESSION = "Load it in a new session: `with fencepost.fenced(session_factory, lease) as session:`."
+_NEW_SESSION = (
+    "Use a new session, as in `with fencepost.fenced(session_factory, lease) as session:`, and load the entity again "
+    "inside each block, because a block stores no change to an entity from elsewhere."
+)
 
 
 def has_pending_changes(session: Any) -> bool:
