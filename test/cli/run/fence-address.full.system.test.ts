@@ -142,6 +142,19 @@ describe.each(POSTGRES)('$name', (kind) => {
       }
     });
 
+    it.each(['require', 'verify-ca'])('lets no other command skip the host name with sslmode=%s', async (mode) => {
+      const connectTo = async (host: string) => {
+        const address = new LibpqAddress(`postgres://tls@${host}/postgres?sslmode=${mode}`, {
+          HOME: home,
+          PGSSLROOTCERT: file('ca.pem'),
+        });
+        const connector = new Connector(address, { folder: ROOT, timeoutMs: 60_000 });
+        await connector.connect().finally(() => connector.close());
+      };
+      await connectTo(at(primary));
+      await expect(connectTo(`localhost:${primary.connection.port}`)).rejects.toThrow(/certificate/);
+    });
+
     it('chooses the same host as psql', async () => {
       const dead = `127.0.0.1:${await freePort()}`;
       const lists = [[standby, primary].map(at), [primary, standby].map(at), [dead, at(standby)], [at(primary), dead]];

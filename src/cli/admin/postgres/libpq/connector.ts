@@ -112,7 +112,8 @@ export class Connector {
 
   #attemptsFor(host: Host): readonly TlsAttempt[] {
     const attempts = tlsAttempts(this.#address, host);
-    return this.#program === undefined ? attempts.filter(({ warning }) => warning === undefined) : attempts;
+    if (this.#program !== undefined) return attempts;
+    return attempts.filter(({ warning, isOnlyForProgram }) => warning === undefined && isOnlyForProgram !== true);
   }
 
   async #connectTo(host: Host): Promise<Connected> {

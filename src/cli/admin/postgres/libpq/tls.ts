@@ -22,6 +22,8 @@ const ANY_HOST_NAME = { checkServerIdentity: (): undefined => undefined };
 export interface TlsAttempt {
   /** The driver's option. If it is undefined, the driver reads the address itself. */
   readonly ssl: ConnectionOptions | false | undefined;
+  /** Whether it skips the check of the host name. Only `run --fence` does that, so that it connects wherever its program can. */
+  readonly isOnlyForProgram?: boolean;
   /** What to tell the user if this attempt succeeds. It continues a sentence that starts with the address. */
   readonly warning?: string | undefined;
 }
@@ -46,7 +48,8 @@ export function tlsAttempts(address: LibpqAddress, host: Host): readonly TlsAtte
   const ca = fileOf(address, 'sslrootcert', 'root.crt');
   const crl = ca === undefined ? undefined : revocationsOf(address);
   const byOwnCa = { ssl: { ...client, ca, crl } };
-  const asLibpq = mode === 'verify-full' ? byOwnCa : { ssl: { ...byOwnCa.ssl, ...ANY_HOST_NAME } };
+  const anyHost = { ssl: { ...byOwnCa.ssl, ...ANY_HOST_NAME }, isOnlyForProgram: asksForTls };
+  const asLibpq = mode === 'verify-full' ? byOwnCa : anyHost;
 
   if (address.given('sslrootcert') !== undefined) {
     if (mode === 'verify-full') return [byOwnCa];
