@@ -23,6 +23,7 @@ const DAY_MS = 24 * 60 * MINUTE_MS;
 /** The advice has no example with numbers, because a reader would take those for the zone's own offset. */
 const ZONE_ADVICE = "remove the zone's name for local time, or replace it with its offset, as UTC+HH:MM or UTC-HH:MM";
 const RANGE_ADVICE = 'write a zone like "01:00 UTC-04:00", or give --at a range like "01:00 to 04:00"';
+const BACKWARDS_ADVICE = 'a range must begin before it ends, so give the date and the zone of both its ends';
 const NOT_A_TIME: TimeProblem = { problem: `is not a time: write it like ${TIME_FORM}` };
 
 /** The library would choose one meaning of these forms in silence. Each comes with the forms that work. */
@@ -37,17 +38,24 @@ const AMBIGUOUS_FORMS: readonly (readonly [form: RegExp, advice: string])[] = [
   [/\d{4}[-/.](?:1[3-9]|[2-9]\d)[-/.]/, 'write the month before the day, like 2026-05-14'],
   // 01:30 ET, which does not say whether summer time applies
   [/\b[cemp]t\b/i, ZONE_ADVICE],
+  [/^now (?:to|-) /i, BACKWARDS_ADVICE],
   // friday midnight
   [/. midnight|midnight ./i, 'write the day that begins then, with 00:00'],
   [/\b(?:(?:to)?night|morning|afternoon|evening|week|month|quarter|year)/i, `write it like ${TIME_FORM}`],
 ];
 /** Each of these names several zones, such as those of Chicago and of Shanghai. */
-const SHARED_ABBREVIATION = /\b[abcip]st\b/i;
+const SHARED_ABBREVIATION = /\b[abcinp]st\b/i;
 
 /** Go prints the zone's name and a monotonic reading after the offset. The offset alone is exact. */
 const GO_SUFFIX = /(?<=:\d\d(?:\.\d+)?) ([+-]\d{4}) (?:[a-z]{3,5}|[+-]\d{2,4})(?: m=[+-][\d.]+)?$/i;
 /** In a zone without an abbreviation, `date` prints the offset's hours. The library needs the minutes too. */
 const HOURS_BEFORE_YEAR = /(?<=:\d\d(?: [ap]m)? [+-]\d\d)(?= \d{4}$)/i;
+/** PostgreSQL prints only the offset's hours too. */
+const HOURS_AFTER_DATE = /(?<=^\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:\.\d+)?[+-]\d\d)$/;
+/** The library counts the digits of a fraction as milliseconds, and knows no decimal comma. */
+const FRACTION = /(?<=:\d\d:\d\d)[.,](\d+)/g;
+/** The library moves the start of such a range to after its end. */
+const UNTIL_NOW = / (?:to|until|-) now$/i;
 /** The library reads a `Z` only after a date, and the table of tenures prints times without one. */
 const Z_WITHOUT_DATE = /(?<=^[\d:.]+)Z$/i;
 /** The library reads every fraction of a second only after a `T`, and {@link formatTime} prints a space. */
@@ -59,10 +67,16 @@ export function periodOf(text: string, now: number): Period | TimeProblem {
     .trim()
     .replace(/\s+/g, ' ')
     .replace(/ ?\.\. ?/, ' to ')
+    .replace(FRACTION, (_, digits: string) => `.${digits.padEnd(3, '0').slice(0, 3)}`)
     .replace(GO_SUFFIX, '$1')
+    .replace(HOURS_AFTER_DATE, ':00')
     .replace(HOURS_BEFORE_YEAR, '00')
     .replace(Z_WITHOUT_DATE, ' UTC')
     .replace(BEFORE_FRACTION, 'T');
+  if (UNTIL_NOW.test(typed)) {
+    const start = periodOf(typed.replace(UNTIL_NOW, ''), now);
+    return 'from' in start ? rangeOf(start.from, now) : start;
+  }
   const advice = monthsProblem(typed) ?? AMBIGUOUS_FORMS.find(([form]) => form.test(typed))?.[1];
   if (advice !== undefined) return ambiguous(advice);
   const period = countedPeriod(typed.toLowerCase(), now) ?? calendarPeriod(typed, now);
@@ -71,6 +85,10 @@ export function periodOf(text: string, now: number): Period | TimeProblem {
 
 function ambiguous(advice: string): TimeProblem {
   return { problem: `is ambiguous: ${advice}` };
+}
+
+function rangeOf(from: number, to: number): Period | TimeProblem {
+  return from <= to ? { from, to, isRange: true } : ambiguous(BACKWARDS_ADVICE);
 }
 
 function lasting(from: number, ms: number): Period {
@@ -94,7 +112,7 @@ function calendarPeriod(typed: string, now: number): Period | TimeProblem {
   const { start, end } = result;
   const problem = [start, end ?? start].map((time) => problemOf(time, typed)).find((each) => each !== undefined);
   if (problem !== undefined) return problem;
-  return end ? { from: spanOf(start).from, to: spanOf(end).to, isRange: true } : spanOf(start);
+  return end ? rangeOf(spanOf(start).from, spanOf(end).to) : spanOf(start);
 }
 
 /** The library takes the occurrence nearest to a reference, so earlier references find the latest one up to `now`. */
