@@ -69,7 +69,7 @@ export function dialledByStranger(): string {
 
 /** Explains the wait of a restored node that was started without `--form`. */
 export function restoredWithoutForm(): string {
-  return `the data directory holds a restored backup, but this node was started without --form: ${ALLOW_BOOTSTRAP}`;
+  return `the data directory holds a restored backup, but this node has no permission to bootstrap: ${ALLOW_BOOTSTRAP}`;
 }
 
 /**
@@ -100,7 +100,7 @@ export function notAdmitted(waiting: WaitingNode, holder: FormRequest, responses
 /** Explains the wait of an empty node that was started without `--form` and has found no cluster. */
 export function notAddedYet(waiting: WaitingNode): string {
   return (
-    `the data directory is empty and this node was started without --form, so it waits to be added to a cluster: run "${addCommand(waiting)}" against any running member. ` +
+    `the data directory is empty and this node has no permission to bootstrap, so it waits to be added to a cluster: run "${addCommand(waiting)}" against any running member. ` +
     'If all members have lost their disks, the old holders may still run: see docs/operations/recovery.md. ' +
     `For the first start of a new cluster, ${ALLOW_BOOTSTRAP}`
   );

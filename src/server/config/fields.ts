@@ -1,7 +1,7 @@
 /** The settings of a node: schemas, defaults, and names in the file, the environment and the flags. */
 import { z } from 'zod';
 import { parseAddress } from '../../base/address.js';
-import { FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION } from '../../base/cluster-version.js';
+import { BASELINE_CLUSTER_VERSION, LATEST_CLUSTER_VERSION } from '../../base/cluster-version.js';
 import { prefixProblem } from '../../base/domain.js';
 import { isNodeId, type NodeId } from '../../base/ids.js';
 import {
@@ -216,7 +216,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
   },
   maxClusterVersion: {
     kind: 'integer',
-    schema: integer(FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION),
+    schema: integer(BASELINE_CLUSTER_VERSION, LATEST_CLUSTER_VERSION),
     fallback: LATEST_CLUSTER_VERSION,
     about:
       'highest cluster version that this node allows; to keep a downgrade possible, set it to the current cluster version before you upgrade',

@@ -3,7 +3,6 @@
  * that the operator can fix them in one pass.
  */
 import { resolve } from 'node:path';
-import { BASELINE_CLUSTER_VERSION } from '../../base/cluster-version.js';
 import { environmentName, type Field, FIELD_NAMES, FIELDS, flagName, unitlessName } from './fields.js';
 import { checkRelations, type Valid } from './relations.js';
 import { type ConfigSources, expandPath, type Findings, isBlank, mergeSources, type RawValue } from './sources.js';
@@ -55,12 +54,6 @@ export function examineConfig(sources: ConfigSources): ExaminedConfig {
     if (value !== undefined) Object.assign(valid, { [name]: value });
     else if (raw === undefined && complete)
       problems.push(`${name} is missing: set it in the file, by ${environmentName(name)} or by ${flagName(name)}`);
-  }
-  // Stored settings may still hold a cluster back for a downgrade that is no longer possible.
-  if (valid.maxClusterVersion !== undefined && valid.maxClusterVersion < BASELINE_CLUSTER_VERSION) {
-    const effect = `counts as version ${BASELINE_CLUSTER_VERSION}, at which a revocation may miss a node that was down`;
-    warnings.push(`${given.maxClusterVersion?.locate([]) ?? ''}: maxClusterVersion ${effect}; remove it`);
-    valid.maxClusterVersion = BASELINE_CLUSTER_VERSION;
   }
   checkRelations(valid, (settings, problem) => {
     const origins = settings.flatMap((name) => given[name]?.locate([]) ?? []);

@@ -81,7 +81,7 @@ describe('bootstrap', () => {
     expect(third.formed).toBeUndefined();
     const alone = fixture.add('n4', ['n4'], { form: false });
     fixture.run(1_000);
-    expect(alone.logs.join()).toMatch(/started without --form, so it waits .*: run "fencepost member add n4 n4:1"/);
+    expect(alone.logs.join()).toMatch(/no permission to bootstrap, so it waits .*: run "fencepost member add n4 n4:1"/);
     expect([third.refused, alone.refused]).toEqual([undefined, undefined]);
   });
 

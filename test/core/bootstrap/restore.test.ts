@@ -112,7 +112,7 @@ describe('members that restored one backup', () => {
     const fixture = cluster(BACKUP, { n3: { form: false } });
     expect(outcome(fixture)).toBeUndefined();
     expect(fixture.member('n3').logs.at(-1)).toContain(
-      'holds a restored backup, but this node was started without --form',
+      'holds a restored backup, but this node has no permission to bootstrap',
     );
   });
 });

@@ -134,11 +134,8 @@ describe('a file', () => {
   });
 });
 
-it('a maxClusterVersion below the baseline counts as the baseline, with a warning', () => {
-  expect(explain('a.yaml', `${YAML_TEXT}\nmaxClusterVersion: 7`)).toMatchObject({
-    config: { maxClusterVersion: 8 },
-    warnings: [expect.stringMatching(/a\.yaml:\d+:1: maxClusterVersion counts as version 8.*; remove it/)],
-  });
+it('a maxClusterVersion below the baseline is an error, because the node could not keep it', () => {
+  expect(() => explain('a.yaml', `${YAML_TEXT}\nmaxClusterVersion: 7`)).toThrow(/maxClusterVersion must be .*\b8\b/);
 });
 
 describe('an alias', () => {

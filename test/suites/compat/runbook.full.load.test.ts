@@ -135,8 +135,8 @@ test(
 
     // Upgrade, with one step back. The first leader of this release raises the cluster version, also beside old nodes.
     expect(await fencepost('status')).toMatch(/cluster version +7, held back by n1/);
+    for (const node of nodes) await cluster.configure(node, { maxClusterVersion: BASELINE_CLUSTER_VERSION });
     await restart(first, CURRENT.root);
-    expect(first.log).toContain('maxClusterVersion counts as version 8');
     await fencepost('transfer-leadership', first.name);
     const baseline = new RegExp(`cluster version +${BASELINE_CLUSTER_VERSION}, held back`);
     await until('the baseline version', async () => baseline.test(await fencepost('status')));

@@ -279,7 +279,9 @@ test('a bearer token is revoked while a host is down, and that host catches up l
   expect([leaderless.code, leaderless.err]).toEqual([3, expect.stringContaining('has no leader')]);
   const { code, out } = await deploy('revoke billing --yes', undefined, '[ $1 != health ] || exit 1');
   expect(code).toBe(0);
-  expect(out).toMatch(/Left for you:.*keeps its old files.*run: fencepost deploy sync --dir shop/s);
+  expect(out).toMatch(
+    /Left for you:.*keeps its old files.*revoked bearer tokens of billing.*run: fencepost deploy sync --dir shop/s,
+  );
   const knowsBilling = (): boolean[] =>
     ['a', 'b', 'c'].map((host) => read(`${host}.test/etc/fencepost/access.yaml`).includes('billing'));
   expect(knowsBilling()).toEqual([false, false, true]);

@@ -114,8 +114,11 @@ export function describePostponed(action: Install, { plan }: Findings, path: Pat
   const skipped = `${host} is down, so ${isNode(action, plan) ? name : 'the host of the backups'} keeps its old files.`;
   if (!isNode(action, plan))
     return `${skipped} No backup is saved meanwhile. When it returns, run: ${deployLine(path, plan.task?.type === 'upgrade' ? 'upgrade' : 'sync')}`;
+  const revoked = [...plan.clients.revoked.map((client) => client.name), ...plan.clients.kept.keys()].join(', ');
+  const stillAccepts = `If fencepost status shows a cluster version below 10, it still accepts the revoked bearer tokens of ${revoked}.`;
   return [
     skipped,
+    ...(revoked === '' ? [] : [stillAccepts]),
     ...(plan.certified.some((node) => node.name === name) ? ['Its old certificates still expire.'] : []),
     `As soon as it is back, run: ${deployLine(path, 'sync')}`,
   ].join(' ');

@@ -108,8 +108,8 @@ export function addGauges(
   );
   gauge(
     'fencepost_revision_headroom_seconds',
-    'The seconds by which the wall clock is ahead of the time that the latest revision stands for. The lead from a token floor does not count. Far below 0, the clocks were fast or are now slow, and tokens can repeat after a rollback.',
-    () => revisionHeadroomUs(context) / 1_000_000,
+    'The seconds by which the wall clock is ahead of the latest revision, read as microseconds since 1970. Far below 0, a rebuilt cluster needs a token floor that is at least this far in the future.',
+    () => (revisionHeadroomUs(context) - (context.genesis.leadUs ?? 0)) / 1_000_000,
   );
 }
 
