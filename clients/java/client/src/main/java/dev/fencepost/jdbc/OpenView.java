@@ -34,12 +34,6 @@ final class OpenView implements AutoCloseable {
     this.factory = factory;
     this.holder = holder;
     view = holder.getEntityManager().unwrap(SessionImplementor.class);
-    // No listener sees the work read such an entity.
-    if (SessionRules.holdsEntities(view)) {
-      throw Guards.unsafeUse("The request's EntityManager (Spring's open view) holds entities from before the fence, which may "
-          + "miss the previous holder's writes. Call entityManager.clear() first, or set spring.jpa.open-in-view=false. Then "
-          + "find each entity inside the work: guard.fenced(lease, () -> repository.findById(id).orElseThrow().change()).");
-    }
     detached = DETACHED.computeIfAbsent(view, _ -> SessionRules.weakSet());
     snapshots = detached.stream().map(entity -> new EntitySnapshot(view, entity)).toList();
     requireUnchanged();
@@ -74,6 +68,13 @@ final class OpenView implements AutoCloseable {
   }
 
   void requireUnchanged() {
+    // No listener sees the work read such an entity. The work can also load one into the view, through a lazy reference.
+    if (SessionRules.holdsEntities(view)) {
+      throw Guards.unsafeUse("The request's session (Spring's open view) holds entities from outside the fenced work, which "
+          + "may miss the previous holder's writes. Save any changes and call entityManager.clear() first, or set "
+          + "spring.jpa.open-in-view=false. Then find each entity inside the work: "
+          + "guard.fenced(lease, () -> repository.findById(id).orElseThrow().change()).");
+    }
     if (snapshots.stream().noneMatch(EntitySnapshot::hasChanged)) return;
     throw Guards.unsafeUse("An entity from outside the fenced work has unsaved changes. The work has a new EntityManager, "
         + "so find the entity inside it: guard.fenced(lease, () -> repository.findById(id).orElseThrow().change()).");

@@ -2,9 +2,7 @@ package dev.fencepost.fenced;
 
 import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNotSame;
 import static org.junit.jupiter.api.Assertions.assertNull;
-import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import com.zaxxer.hikari.HikariDataSource;
@@ -30,6 +28,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.hibernate.Hibernate;
 import org.hibernate.KeyType;
 import org.hibernate.ReplicationMode;
 import org.hibernate.Session;
@@ -167,6 +166,16 @@ final class EntitiesTest {
     jpa.inView(() -> {
       var earlier = fenced(this::findItem);
       assertRejected("UNSAFE_USE", () -> fenced(() -> findItem().n++ + earlier.n++));
+      return null;
+    });
+    assertEquals(0, total());
+  }
+
+  @Test
+  void theWorkCannotLoadALazyReferenceOfTheView() throws Exception {
+    jpa.inView(() -> {
+      var reference = jpa.entities().getReference(Item.class, item.id);
+      assertRejected("UNSAFE_USE", () -> fenced(() -> ++((Item) Hibernate.unproxy(reference)).n));
       return null;
     });
     assertEquals(0, total());
