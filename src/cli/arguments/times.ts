@@ -38,7 +38,6 @@ const AMBIGUOUS_FORMS: readonly (readonly [form: RegExp, advice: string])[] = [
   [/\d{4}[-/.](?:1[3-9]|[2-9]\d)[-/.]/, 'write the month before the day, like 2026-05-14'],
   // 01:30 ET, which does not say whether summer time applies
   [/\b[cemp]t\b/i, ZONE_ADVICE],
-  [/^now (?:to|-) /i, BACKWARDS_ADVICE],
   // friday midnight
   [/. midnight|midnight ./i, 'write the day that begins then, with 00:00'],
   [/\b(?:(?:to)?night|morning|afternoon|evening|week|month|quarter|year)/i, `write it like ${TIME_FORM}`],
@@ -53,9 +52,8 @@ const HOURS_BEFORE_YEAR = /(?<=:\d\d(?: [ap]m)? [+-]\d\d)(?= \d{4}$)/i;
 /** PostgreSQL prints only the offset's hours too. */
 const HOURS_AFTER_DATE = /(?<=^\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:\.\d+)?[+-]\d\d)$/;
 /** The library counts the digits of a fraction as milliseconds, and knows no decimal comma. */
-const FRACTION = /(?<=:\d\d:\d\d)[.,](\d+)/g;
-/** The library moves the start of such a range to after its end. */
-const UNTIL_NOW = / (?:to|until|-) now$/i;
+const FRACTION = /(?<=:\d\d:\d\d)(?:\.|,(?!\d{4}$))(\d+)/g;
+const RANGE = /^(.+)(?: (?:to|until|till|through) | ?[-–~] ?)(\S.*)$/i;
 /** The library reads a `Z` only after a date, and the table of tenures prints times without one. */
 const Z_WITHOUT_DATE = /(?<=^[\d:.]+)Z$/i;
 /** The library reads every fraction of a second only after a `T`, and {@link formatTime} prints a space. */
@@ -73,10 +71,10 @@ export function periodOf(text: string, now: number): Period | TimeProblem {
     .replace(HOURS_BEFORE_YEAR, '00')
     .replace(Z_WITHOUT_DATE, ' UTC')
     .replace(BEFORE_FRACTION, 'T');
-  if (UNTIL_NOW.test(typed)) {
-    const start = periodOf(typed.replace(UNTIL_NOW, ''), now);
-    return 'from' in start ? rangeOf(start.from, now) : start;
-  }
+  const [, start = '', end = ''] = RANGE.exec(typed) ?? [];
+  // The library would move the other end of such a range into the future, and then swap the two.
+  if (isRelative(end, now) || /^now$/i.test(start.trim()))
+    return rangeBetween(periodOf(start, now), periodOf(end, now));
   const advice = monthsProblem(typed) ?? AMBIGUOUS_FORMS.find(([form]) => form.test(typed))?.[1];
   if (advice !== undefined) return ambiguous(advice);
   const period = countedPeriod(typed.toLowerCase(), now) ?? calendarPeriod(typed, now);
@@ -85,6 +83,15 @@ export function periodOf(text: string, now: number): Period | TimeProblem {
 
 function ambiguous(advice: string): TimeProblem {
   return { problem: `is ambiguous: ${advice}` };
+}
+
+function isRelative(typed: string, now: number): boolean {
+  return /^now$| ago$/i.test(typed) || countedPeriod(typed.toLowerCase(), now) !== undefined;
+}
+
+function rangeBetween(start: Period | TimeProblem, end: Period | TimeProblem): Period | TimeProblem {
+  if ('problem' in start) return start;
+  return 'problem' in end ? end : rangeOf(start.from, end.to);
 }
 
 function rangeOf(from: number, to: number): Period | TimeProblem {
