@@ -8,11 +8,11 @@ function tenure(token: string, reason: string): Tenure {
   return { domain: 'd', token, holder: 'h', principal: 'p', grantedAtUnixMs: '1', endedAtUnixMs: token, reason };
 }
 
-async function read(page: HistoryResponse): Promise<Losses> {
+async function read(page: HistoryResponse, first: HistoryResponse = {}): Promise<Losses> {
   const api = {
     status: () => Promise.resolve({ nodeId: 'n1' }),
     activity: () => Promise.resolve({ nowUnixMs: 100, leases: 0, waiters: 0, samples: [] }),
-    history: () => Promise.resolve(page),
+    history: ({ pageToken = '' }: { pageToken?: string }) => Promise.resolve(pageToken === '' ? first : page),
   };
   const losses = new Losses(api, { prefix: '' });
   await losses.step(new AbortController().signal);
@@ -37,4 +37,9 @@ it('reports the gaps of the history, and how far a search of a busy cluster got'
   const gaps = [{ toUnixMs: '5', reason: 'pruned' }];
   const losses = await read({ tenures: [tenure('7', 'released')], gaps, nextPageToken: 'more' });
   expect(losses.search).toEqual({ items: [], gaps, stoppedAt: 7 });
+});
+
+it('reports that the node lags behind the cluster', async () => {
+  const gaps = [{ fromUnixMs: '5', reason: 'behind' }];
+  expect((await read({}, { gaps })).search?.gaps).toEqual(gaps);
 });

@@ -69,6 +69,9 @@ export class Losses implements Loop {
     const request = { ...this.#scope, sinceUnixMs: String(nowUnixMs - LOSS_PERIOD_MS), pageSize: PAGE_SIZE };
     const items: FeedItem[] = [];
     const gaps = new Map<string, HistoryGap>();
+    // Only a first page says whether the node lags behind the cluster.
+    const first = await this.#api.history({ ...request, pageSize: 1 }, signal);
+    for (const gap of first.gaps ?? []) if (gap.reason === 'behind') gaps.set(JSON.stringify(gap), gap);
     let earliest = nowUnixMs;
     // This position skips the live leases, which could fill all pages.
     let pageToken = pageTokenOf({ revision: Number(appliedRevision), after: '' });
