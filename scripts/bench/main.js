@@ -91,7 +91,7 @@ for (const workload of new Set(options.workloads.map((name) => WORKLOADS[name]))
 
 for (const failure of session.failures) console.log(`\nFailed: ${failure}`);
 const aims = aimCells(session.results, guardRows);
-if (aims.length > 1) printTable('aims (they apply to the full size, with etcd 3.7 and Node 24)', aims);
+if (aims.length > 1) printTable('aims (they apply to the full size, with etcd 3.7)', aims);
 if (options.chart !== undefined) {
   const caption = `A cycle is an acquire and a release. Three servers and the clients share ${machine}.`;
   writeFileSync(resolve(process.env['INIT_CWD'] ?? '.', options.chart), chart(session.results, caption));

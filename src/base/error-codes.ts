@@ -6,7 +6,7 @@ const WRAPPED = ['cause', 'parent', 'original', 'originalError', 'driverError', 
 const CODES = ['code', 'sqlState', 'state', 'originalCode', 'errno'];
 
 /** Returns `error` and every error that it wraps. */
-function errorsIn(error: unknown): Readonly<Record<string, unknown>>[] {
+export function errorsIn(error: unknown): Readonly<Record<string, unknown>>[] {
   const found: Readonly<Record<string, unknown>>[] = [];
   // A set visits values that are added during the loop, and each only once, so cycles end.
   const candidates = new Set([error]);

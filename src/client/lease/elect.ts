@@ -1,6 +1,6 @@
 /** Leader election among clients: campaign, lead while the lease is held, and campaign again after a loss. */
 import { isError } from '../../base/is-error.js';
-import { codesOf } from '../../base/error-codes.js';
+import { codesOf, errorsIn } from '../../base/error-codes.js';
 import { CAMPAIGN_PAUSE_MS, LEADER_STOP_MS } from '../../base/protocol-times.js';
 import { follow, onAbort } from '../abort.js';
 import { FencepostError, LeaseLostError } from '../errors.js';
@@ -116,7 +116,7 @@ async function leadOnce<T>(
     if (stop.signal.aborted && isCausedByAbort(error, stop.signal.reason)) return undefined;
     setWorkFailure(lease, { error });
     // A short pause must not end an election that a longer one would continue.
-    if (error instanceof LeaseLostError && error.jeopardy === true) return undefined;
+    if (errorsIn(error).some((each) => each instanceof LeaseLostError && each.jeopardy === true)) return undefined;
     const codes = codesOf(error);
     if (LOSS_CODES.some((code) => codes.has(code)) && (await wasDeposed(lease))) return undefined;
     throw error;

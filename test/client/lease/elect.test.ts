@@ -88,7 +88,7 @@ describe('elect', () => {
     await expect(checked).rejects.toMatchObject({ code: 'LEASE_LOST', jeopardy: true });
     await time.run(100);
     expect(term(0).lease.state).toBe('held');
-    await checked.catch(term(0).fail);
+    await checked.catch((cause: unknown) => term(0).fail(new Error('the step failed', { cause })));
     await time.run(100);
     expect(terms).toHaveLength(2);
   });

@@ -109,8 +109,8 @@ class Client(BaseClient):
         """Waits for the lease without a time limit, calls `lead` with it, releases it and returns the result.
 
         When the lease is lost, `lead` must return, or raise `LeaseLostError`, `StaleTokenError` or `WorkTimeoutError`.
-        The client then campaigns again. Any other exception ends the election. `abort` ends a campaign with
-        `AbortedError`, and `close` ends a campaign or a term with `ClosedError`.
+        The client then campaigns again, as it does after the error of `check` in jeopardy. Any other exception ends the
+        election. `abort` ends a campaign with `AbortedError`, and `close` ends a campaign or a term with `ClosedError`.
         """
         check_work(lead, awaited=False)
         wanted = campaign_request(domain, options)

@@ -85,7 +85,7 @@ function messageOf({ id, domain, token, attempt }: Claimed, json: string): Store
     domain,
     token: BigInt(token),
     get payload() {
-      parsed ??= { value: parseExactly(json, Number(attempt)) };
+      parsed ??= { value: parseExactly(json, id) };
       return parsed.value;
     },
     attempt: Number(attempt),
@@ -95,11 +95,11 @@ function messageOf({ id, domain, token, attempt }: Claimed, json: string): Store
   return Object.defineProperty(serializable(message), 'json', { enumerable: false });
 }
 
-function parseExactly(json: string, attempt: number): unknown {
+function parseExactly(json: string, id: string): unknown {
   if (!losesDigits(json)) return JSON.parse(json);
-  const error = new RangeError('message.payload would round a number of the payload: use message.json');
+  const error = new RangeError(`message.payload would round a number in the message ${id}: use message.json`);
   // The error counts as a failed delivery, which only the table records. No retry can correct it.
-  if (attempt === 1) process.emitWarning(error);
+  process.emitWarning(error);
   throw error;
 }
 

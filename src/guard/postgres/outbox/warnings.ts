@@ -25,9 +25,9 @@ export function warningOfFailures({ queue, maxAttempts, retryForMs }: Dispatcher
   const warn = rareWarning();
   return async (claimed, abort) => {
     const result = await send(claimed, abort);
-    if (result.failure?.park === false && Number(claimed.attempt) === WARNED_ATTEMPT) {
+    if (result.failure?.park === false && Number(claimed.attempt) >= WARNED_ATTEMPT) {
       warn(
-        `message ${claimed.id} of ${claimed.domain} has failed ${WARNED_ATTEMPT} times: ${JSON.stringify(result.failure.error)}. ` +
+        `message ${claimed.id} of ${claimed.domain} has failed ${claimed.attempt} times: ${JSON.stringify(result.failure.error)}. ` +
           `The later messages of its domain wait for it. Run fencepost outbox status ${queue}`,
       );
     }
