@@ -97,19 +97,21 @@ function facts(
       {},
       fact('State', vacancy(domain, isScheduled)),
       coolDownLeftMs > 0 && fact('Time left', timeLeft(domain)),
-      latest && !isHeld(latest) && fact('Last seen', ...when(latest.endedAtUnixMs)),
+      latest && !isHeld(latest) && fact('Last lease ended', ...when(latest.endedAtUnixMs)),
     );
   const { holder, ttlMs, minHoldMs = 0, metadata = {} } = lease;
   const isHeldTooLong = cluster.isHeldTooLong(domain.name, lease.grantedAtUnixMs);
+  // The holder of such a lease is only one of its readers.
+  const hasReaders = isOfAllReaders(domain);
   return h(
     'dl.facts',
     {},
     isHeldTooLong && fact('State', badge(HELD_TOO_LONG)),
-    fact('Holder', userText(holder)),
+    !hasReaders && fact('Holder', userText(holder)),
     lease.shared === true && fact('Shared', slots.length > 0 ? h('ul.labels', {}, ...slots) : 'yes'),
-    fact('Token', token(lease.token)),
+    fact(hasReaders ? 'Shared token' : 'Token', token(lease.token)),
     fact('Time left', timeLeft(domain, isHeldTooLong), h('span.muted', {}, ` of ${duration(ttlMs)}`)),
-    latest?.token === lease.token && fact('Principal', userText(latest.principal)),
+    !hasReaders && latest?.token === lease.token && fact('Principal', userText(latest.principal)),
     fact('Granted', ...when(lease.grantedAtUnixMs)),
     lease.lifeline && fact('Lifeline', lease.lifeline.explanation),
     minHoldMs > 0 && fact('Min. hold', duration(minHoldMs)),
@@ -117,9 +119,14 @@ function facts(
   );
 }
 
+function isOfAllReaders({ name, lease }: Domain): boolean {
+  return lease?.shared === true && !name.includes('#');
+}
+
 /** The page is read-only, so it shows the command. The readers of a shared lease are ended one by one, in their panels. */
-function ending({ name, lease }: Domain): Child {
-  if (lease === undefined || (lease.shared === true && !name.includes('#'))) return undefined;
+function ending(domain: Domain): Child {
+  const { lease } = domain;
+  if (lease === undefined || isOfAllReaders(domain)) return undefined;
   return h(
     'div',
     { id: 'ending' },
