@@ -16,6 +16,8 @@ from lease import Lease, LeaseLostError, NotGrantedError, hold
 ENDPOINTS = os.environ.get("FENCEPOST_ENDPOINTS", "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103").split(",")
 HOLDER = f"{socket.gethostname()}/pid-{os.getpid()}"
 STALE_TOKEN = "FT001"
+# The server has ended the session at the limit of its transaction. PostgreSQL 17 added the second code.
+TIME_LIMIT = ("25P03", "25P04")
 
 
 @asynccontextmanager
@@ -45,6 +47,8 @@ async def work(db: psycopg.AsyncConnection, lease: Lease, steps: int) -> bool:
                     (lease.domain, lease.token, step),
                 )
     except psycopg.Error as error:
+        if error.sqlstate in TIME_LIMIT:
+            raise LeaseLostError from error
         if error.sqlstate != STALE_TOKEN:
             raise
         print(f"refused by the database: token {lease.token} is stale", flush=True)
