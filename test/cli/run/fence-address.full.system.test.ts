@@ -149,7 +149,9 @@ describe.each(POSTGRES)('$name', (kind) => {
           PGSSLROOTCERT: file('ca.pem'),
         });
         const connector = new Connector(address, { folder: ROOT, timeoutMs: 60_000 });
-        await connector.connect().finally(() => connector.close());
+        await connector.connect().finally(() => {
+          connector.close();
+        });
       };
       await connectTo(at(primary));
       await expect(connectTo(`localhost:${primary.connection.port}`)).rejects.toThrow(/certificate/);

@@ -84,11 +84,15 @@ describe('elect', () => {
     const { time, terms, term } = candidate();
     await time.run(100);
     time.stall(0.75 * TTL);
-    const checked = Promise.try(() => term(0).lease.check());
+    const checked = Promise.try(() => {
+      term(0).lease.check();
+    });
     await expect(checked).rejects.toMatchObject({ code: 'LEASE_LOST', jeopardy: true });
     await time.run(100);
     expect(term(0).lease.state).toBe('held');
-    await checked.catch((cause: unknown) => term(0).fail(new Error('the step failed', { cause })));
+    await checked.catch((cause: unknown) => {
+      term(0).fail(new Error('the step failed', { cause }));
+    });
     await time.run(100);
     expect(terms).toHaveLength(2);
   });

@@ -126,7 +126,8 @@ describeEach(POSTGRES)('$name', (kind) => {
     it('limits a joined transaction to 3 s, whatever the TTL', async () => {
       const client = await db.pool.connect();
       await client.query('begin');
-      await postgresFence(db.pool).advance(client, { ...lease(5), ttlMs: 600_000 });
+      const long = { ...lease(5), ttlMs: 600_000 };
+      await postgresFence(db.pool).advance(client, long);
       const setting = major >= 17 ? 'transaction_timeout' : 'idle_in_transaction_session_timeout';
       const { rows } = await client.query('select setting::int from pg_settings where name = $1', [setting]);
       await client.query('rollback');
