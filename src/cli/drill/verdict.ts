@@ -101,7 +101,7 @@ function gapsOf(evidence: Evidence, { forceRelease }: Schedule): string[] {
   const { trusting, omitted, unreleasedMs } = evidence;
   const gaps = [];
   if (hasJobPause(evidence))
-    gaps.push('A job queue with a longer timeout than the pause had no reason to repeat that job.');
+    gaps.push('If the worker uses a job queue, its redelivery timeout must be shorter than that pause.');
   if (trusting === 0)
     gaps.push(
       'Not tested: a stale holder that still trusts its lease, so a check of the lease can hide a missing guard.',

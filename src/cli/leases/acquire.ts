@@ -56,7 +56,7 @@ export const spec: CommandSpec = {
     ...CLUSTER_OPTIONS,
   ],
   notes:
-    'The lease is not renewed automatically. Run `fencepost renew` within its TTL, counted from when you started this\ncommand. Pass the token to every resource that you change.',
+    'The lease is not renewed automatically. Run `fencepost renew` within its TTL, counted from when you started this\ncommand. Pass the token to every resource that you change.\n\nOnce the request is queued, the command gives up if the cluster is unavailable for --timeout. `fencepost run` keeps waiting.',
   exitCodes: `Exit codes: 0 the lease was granted; 1 the lease was not granted; 2 usage error;
 3 the cluster was unreachable or returned an error.`,
   async run(input, io) {
