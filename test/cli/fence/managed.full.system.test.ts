@@ -89,7 +89,8 @@ const MYSQL_SERVICES = [
 
 /** Returns the flags in a service's row of the manual. */
 function flagsFor(page: 'postgres' | 'mysql', service: string): string {
-  const row = new RegExp(`^\\| ${service} +\\| (?:None|\`(.*?)\`)`, 'm');
+  const [name] = service.split(' and ');
+  const row = new RegExp(`^\\| [^|]*${name}[^|]*\\| (?:None|\`(.*?)\`)`, 'm');
   const [, flags = ''] = row.exec(readFileSync(`docs/guards/${page}.md`, 'utf8')) ?? expect.unreachable(service);
   return flags;
 }

@@ -170,7 +170,8 @@ describe('npm run release', () => {
 
   it('includes the internal packages that the Go client imports', async () => {
     const module = 'node_modules/fencepost/clients/go';
-    const imported = await output('grep', '-rhoP', '--include=*.go', '(?<=invalid/fencepost/internal/)\\w+', module);
+    const importPath = '(?<="fencepost.invalid/fencepost/internal/)\\w+(?=")';
+    const imported = await output('grep', '-rhoP', '--include=*.go', importPath, module);
     const shipped = await output('ls', `${module}/internal`);
     expect(new Set(shipped.match(/\w+/g))).toEqual(new Set(imported.match(/\w+/g)));
   });
