@@ -479,7 +479,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: fencepost, instance: a }
             exp_annotations:
-              summary: 'The access file of a is invalid, so the older roles remain in use.'
+              summary: 'The access file of a is invalid.'
               description: "Fix the problems that the node's log lists. Until then, the node would fail to restart."
   - name: FencepostIssuerFailing
     interval: 1m

@@ -126,11 +126,12 @@ describe('/metrics of a leader that has granted a lease', () => {
       expect(first, expr).toBeDefined();
       for (const [, label = ''] of legendFormat.matchAll(/{{(\w+)}}/g)) expect(first, expr).toHaveProperty(label);
     }
-    // A healthy cluster fires no alert, so only the selectors can be checked. The reasons are checked above.
+    // A healthy cluster fires no alert, so only the selectors can be checked. The reasons are checked above. A
+    // schedule has a series only while it has a problem.
     const rules = ALERTS.replace(/result[=!]~".+?"/g, 'result!="OK"');
     const variables = DASHBOARD.templating.list.map((variable) => variable.query).join();
     for (const [selector] of (rules + variables).matchAll(
-      /\b(?:fencepost_(?!outbox)\w+|process_\w+|up(?={))(?:{.+?})?/g,
+      /\b(?:fencepost_(?!outbox|schedule_problem)\w+|process_\w+|up(?={))(?:{.+?})?/g,
     ))
       expect(await query(selector), selector).not.toEqual([]);
   });

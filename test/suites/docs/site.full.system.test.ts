@@ -71,8 +71,8 @@ it('keeps the chosen language on the next page, and finds a term', async () => {
   await tab.page.locator('.VPSidebar').getByText('Fence a SQL transaction').click();
   await tab.untilText('[role=tabpanel]', /with fencepost\.fenced/);
   await tab.page.getByRole('button', { name: 'Search' }).click();
-  await tab.page.locator('#localsearch-input').fill('jeopardy');
-  await tab.untilText('.result .titles', /Glossary Jeopardy/);
+  await tab.page.locator('#localsearch-input').fill('lifeline');
+  await tab.untilText('.result .titles', /Glossary Lifeline/);
   expect(tab.problems).toEqual([]);
 });
 

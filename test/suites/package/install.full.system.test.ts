@@ -128,7 +128,7 @@ describe('a fresh clone', { timeout: TIMEOUT_MS }, () => {
   }, TIMEOUT_MS);
 
   function hasEdit(packageDirectory: string): boolean {
-    return readFileSync(join(packageDirectory, 'dist/cli/main.js'), 'utf8').includes(EDIT);
+    return readFileSync(join(packageDirectory, 'dist/command/entry.cjs'), 'utf8').includes(EDIT);
   }
 
   it('shows progress in `npm start`, then the endpoints, and no warning', () => {
