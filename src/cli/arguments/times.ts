@@ -53,6 +53,7 @@ const HOURS_BEFORE_YEAR = /(?<=:\d\d(?: [ap]m)? [+-]\d\d)(?= \d{4}$)/i;
 const HOURS_AFTER_DATE = /(?<=^\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:\.\d+)?[+-]\d\d)$/;
 /** The library counts the digits of a fraction as milliseconds, and knows no decimal comma. */
 const FRACTION = /(?<=:\d\d:\d\d)(?:\.|,(?!\d{4}$))(\d+)/g;
+/** Splits a text at its last separator. That may also be the hyphen of a date, so the parts need not be times. */
 const RANGE = /^(.+)(?: (?:to|until|till|through) | ?[-–~] ?)(\S.*)$/i;
 /** The library reads a `Z` only after a date, and the table of tenures prints times without one. */
 const Z_WITHOUT_DATE = /(?<=^[\d:.]+)Z$/i;
@@ -72,9 +73,9 @@ export function periodOf(text: string, now: number): Period | TimeProblem {
     .replace(Z_WITHOUT_DATE, ' UTC')
     .replace(BEFORE_FRACTION, 'T');
   const [, start = '', end = ''] = RANGE.exec(typed) ?? [];
+  const hasRelativeEnd = isRelative(end, now) || /^now$/i.test(start.trim());
   // The library would move the other end of such a range into the future, and then swap the two.
-  if (isRelative(end, now) || /^now$/i.test(start.trim()))
-    return rangeBetween(periodOf(start, now), periodOf(end, now));
+  if (hasRelativeEnd) return rangeBetween(periodOf(start, now), periodOf(end, now));
   const advice = monthsProblem(typed) ?? AMBIGUOUS_FORMS.find(([form]) => form.test(typed))?.[1];
   if (advice !== undefined) return ambiguous(advice);
   const period = countedPeriod(typed.toLowerCase(), now) ?? calendarPeriod(typed, now);

@@ -5,7 +5,7 @@ import type { Rules } from './fenced.js';
 import type { ObserverOptions } from './observer.js';
 
 /** The limit for a lease without a TTL: the lowest TTL. */
-const DEFAULT_LIMIT_MS = 3_000;
+export const DEFAULT_LIMIT_MS = 3_000;
 const MAX_LIMIT_MS = 3_600_000;
 const OPTIONS = ['limitMs', 'isolation', 'observer', 'pool'];
 const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];

@@ -5,6 +5,7 @@ import type { Joiner } from '../core/advance.js';
 import { rejectionIn, type Report } from '../core/fenced-sql.js';
 import { GuardError } from '../core/guard-error.js';
 import { isSavepoint, savepointError } from '../core/hazards.js';
+import { DEFAULT_LIMIT_MS } from '../core/sql.js';
 import {
   finishCall,
   finishError,
@@ -22,7 +23,7 @@ const ACTIVE_TRANSACTION = '25001';
 
 /** Runs the guard's statements through an adapter's `execute`. */
 export class Statements<Tx> implements Joiner<Tx> {
-  readonly limitMs = 3_000;
+  readonly limitMs = DEFAULT_LIMIT_MS;
   readonly #adapter: Pick<TransactionAdapter<Tx>, 'execute'>;
   /** Whether the adapter has been seen to keep two statements in one transaction. */
   #verified = false;

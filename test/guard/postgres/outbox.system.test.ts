@@ -279,11 +279,15 @@ describeEach(POSTGRES)('$name', (kind) => {
       let sent = '';
       await mailWith({ deliver: (message) => Promise.resolve(void (sent = message.json)) }).deliverDue(mailer(1));
       expect(sent).toBe(json);
+      using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
       const careless = dispatcher(new Receiver().deliver);
       await careless.deliverDue(mailer(1));
       expect(await waiting()).toBe(1);
       await careless.deliverDue(mailer(1));
       expect(await db.one('select error from fencing.outbox')).toContain('use message.json');
+      await due();
+      await careless.deliverDue(mailer(1));
+      expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('use message.json'));
     });
 
     it('rejects a queue that no dispatcher can serve in the new function, and warns in the old one', async () => {

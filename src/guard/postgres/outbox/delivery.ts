@@ -5,6 +5,7 @@ import { finished } from '../../core/finished.js';
 import { withTimeout, workTimeoutOf } from '../../core/timeout.js';
 import type { Claimed, Result } from './exchange.js';
 import type { ReadPayload } from './large-payloads.js';
+import { rareWarning } from './rare-warning.js';
 import type { DispatcherOptions, StoredMessage } from './types.js';
 
 const MAX_DELAY_MS = 86_400_000;
@@ -59,10 +60,11 @@ export type Send = (claimed: Claimed, abort: AbortController) => Promise<Result>
 export function senderOf(options: DispatcherOptions, readPayload: ReadPayload): Send {
   const { deliver } = options;
   const limitMs = workTimeoutOf(options);
+  const warn = rareWarning();
   return async (claimed, abort) => {
     try {
       const json = claimed.json ?? (await readPayload(claimed.id, abort.signal));
-      const message = messageOf(claimed, json);
+      const message = messageOf(claimed, json, warn);
       const sent = deliver(message, abort.signal);
       // Nothing reads the result, so a generator would never run and its message would be lost.
       await withTimeout(Promise.resolve(sent).then(finished), limitMs, () => {
@@ -78,14 +80,14 @@ export function senderOf(options: DispatcherOptions, readPayload: ReadPayload): 
   };
 }
 
-function messageOf({ id, domain, token, attempt }: Claimed, json: string): StoredMessage {
+function messageOf({ id, domain, token, attempt }: Claimed, json: string, warn: (text: string) => void): StoredMessage {
   let parsed: { readonly value: unknown } | undefined;
   const message = {
     id,
     domain,
     token: BigInt(token),
     get payload() {
-      parsed ??= { value: parseExactly(json, id) };
+      parsed ??= { value: parseExactly(json, id, warn) };
       return parsed.value;
     },
     attempt: Number(attempt),
@@ -95,11 +97,11 @@ function messageOf({ id, domain, token, attempt }: Claimed, json: string): Store
   return Object.defineProperty(serializable(message), 'json', { enumerable: false });
 }
 
-function parseExactly(json: string, id: string): unknown {
+function parseExactly(json: string, id: string, warn: (text: string) => void): unknown {
   if (!losesDigits(json)) return JSON.parse(json);
   const error = new RangeError(`message.payload would round a number in the message ${id}: use message.json`);
   // The error counts as a failed delivery, which only the table records. No retry can correct it.
-  process.emitWarning(error);
+  warn(error.message);
   throw error;
 }
 

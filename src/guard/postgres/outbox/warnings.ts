@@ -1,8 +1,8 @@
-/** The warnings of a dispatcher. A program that has not chosen how long a message may block its domain learns when one does. */
+/** A dispatcher's warnings. With the default options, it also warns when a message blocks the later messages of its domain. */
 import { type Send, textOf } from './delivery.js';
+import { rareWarning } from './rare-warning.js';
 import type { DispatcherOptions, ParkedMessage } from './types.js';
 
-const WARNING_INTERVAL_MS = 60_000;
 /** A message reaches this attempt after about nine minutes. */
 const WARNED_ATTEMPT = 10;
 
@@ -39,14 +39,5 @@ export function warnOfOutage(queue: string): (error: unknown) => void {
   const warn = rareWarning();
   return (error) => {
     warn(`the dispatcher of the outbox ${queue} waits for its database: ${textOf(error)}`);
-  };
-}
-
-function rareWarning(): (text: string) => void {
-  let warnedAt = -Infinity;
-  return (text) => {
-    if (performance.now() - warnedAt < WARNING_INTERVAL_MS) return;
-    warnedAt = performance.now();
-    process.emitWarning(text);
   };
 }
