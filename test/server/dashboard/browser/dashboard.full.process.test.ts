@@ -169,7 +169,7 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
     await tab.page.getByRole('link', { name: 'shared by readers' }).click();
     await untilDomains(tab, ['index#0', 'index#1']);
     await show('domain=index');
-    await tab.untilText('#current', /^Lease Shared index#0 index#1 Shared token/);
+    await tab.untilText('#current', /^LEASE Shared index#0 index#1 Shared token/);
   });
 
   it('shows who has which shard of a group', async () => {
