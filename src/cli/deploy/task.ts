@@ -34,6 +34,11 @@ export function isRebuild(task: Task | undefined): task is Rebuild {
   return task !== undefined && 'floor' in task;
 }
 
+/** Whether the task's new cluster has none of the old one's history of leases. */
+export function startsWithoutHistory(task: Task | undefined): boolean {
+  return isRebuild(task) && task.type !== 'recover';
+}
+
 export async function planTask(
   { task }: Request,
   problems: Problems,

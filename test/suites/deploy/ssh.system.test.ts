@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import {
   cpSync,
   existsSync,
+  globSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -204,6 +205,18 @@ test('a replacement erases the old host but never the same machine, and destroy 
   mkdirSync(hosts.b.path('run'));
   expect((await deploy('destroy --yes')).out).not.toContain('was not erased');
   expect(Object.values(hosts).flatMap(tracesOn)).toEqual([]);
+});
+
+test('a rebuild that starts without a history leaves the old one on the host that it erases', async (context) => {
+  const { hosts, deploy } = await site(context);
+  mkdirSync(hosts.c.path('var/lib/fencepost/history'));
+  writeFileSync(hosts.c.path('var/lib/fencepost/history/tenures'), 'who held what');
+
+  const { code, out } = await deploy('bootstrap --grant-freeze 1s --node n3=d.test --yes --skip-checks');
+  expect([code, tracesOn(hosts.c)]).toEqual([0, []]);
+  expect(out).toContain('/var/lib/fencepost-history-');
+  const kept = globSync(hosts.c.path('var/lib/fencepost-history-*/history/tenures'));
+  expect(kept.map((path) => readFileSync(path, 'utf8'))).toEqual(['who held what']);
 });
 
 test('a continued rebuild keeps its token floor, and a finished one gets a higher floor', async (context) => {

@@ -7,10 +7,13 @@ export const DATA = '/var/lib/fencepost';
 export const CONFIG = '/etc/fencepost';
 export const PROGRAM = '/usr/local/bin/fencepost';
 export const BACKUPS = '/var/lib/fencepost-backup';
+export const KEPT_HISTORY = '/var/lib/fencepost-history';
 const UNITS = '/etc/systemd/system';
 
 export const STOP_BACKUPS = 'systemctl disable --now fencepost-backup.timer';
 export const PACK_DATA = `tar -cC ${DATA} .`;
+/** A later user with the node's number must not own the history. */
+const KEEP_HISTORY = `{ [ ! -d ${DATA}/history ] || { chown -R root:root ${DATA}/history && mv ${DATA}/history "$(mktemp -d ${KEPT_HISTORY}-XXXXXX)/"; }; }`;
 
 /** `architecture` is a value of `process.arch`. */
 export function archiveName(architecture: string): string {
@@ -35,13 +38,14 @@ export function uninstall(cluster: string, { target, what }: Extract<HostAction,
   return `if ${isOurs}; then ${removal(what)}; else echo This host has no ${what} of ${cluster}.; fi`;
 }
 
-export function erase(cluster: string, { target, firstRun, sparesLiveNode }: Erase): string {
+export function erase(cluster: string, { target, firstRun, sparesLiveNode, sparesHistory }: Erase): string {
   const isOurs = `${hasNode(cluster, target.name)} && grep -qs ^${firstRun} ${CONFIG}/${RUNS_FILE}`;
   const isLive = `systemctl is-active --quiet fencepost || ls ${UNITS}/*.wants/fencepost.service >/dev/null 2>&1`;
   const spare = sparesLiveNode
     ? `elif ${isLive}; then echo ${target.name} is in service here, and was not erased.; `
     : '';
-  return `if ! { ${isOurs}; }; then echo This host has no ${target.name} of this deployment.; ${spare}else ${removal('node')}; fi`;
+  const steps = [...(sparesHistory ? [KEEP_HISTORY] : []), removal('node')];
+  return `if ! { ${isOurs}; }; then echo This host has no ${target.name} of this deployment.; ${spare}else ${steps.join(' && ')}; fi`;
 }
 
 /** Removes what the installer has put on a host, apart from any backups. The settings go last, so that it can be repeated. */

@@ -10,8 +10,9 @@ import type { Caller } from '../caller.js';
 import { addressOf, ADMIN } from '../deployment.js';
 import type { Plan } from '../plan.js';
 import type { Run } from '../run.js';
-import { isRebuild, type Task } from '../task.js';
+import { startsWithoutHistory, type Task } from '../task.js';
 import { heading } from './heading.js';
+import { KEPT_HISTORY } from './on-host.js';
 import { quorumAdvice } from './nodes.js';
 import { deployLine, printStep } from './shell.js';
 import { typedChore } from './step.js';
@@ -83,9 +84,9 @@ export function fateOfHistory(task: Task | undefined): string[] {
   if (task?.type === 'move' || task?.type === 'readdress') return ['Each node keeps its leases and its history.'];
   if (task?.type === 'recover')
     return [`${task.survivor.name} keeps its history of leases, and the other nodes fetch it from there.`];
-  if (!isRebuild(task)) return [];
+  if (!startsWithoutHistory(task)) return [];
   return [
-    'The new cluster has no history of leases, so the last run of each job is unknown until it runs again. Any old history stays in the data that is set aside. See docs/operations/history.md#disk.',
+    `The new cluster has no history of leases, so the last run of each job is unknown until it runs again. Any old history stays in the data that is set aside, or in ${KEPT_HISTORY}-* on a host that a node leaves. See docs/operations/history.md#disk.`,
   ];
 }
 

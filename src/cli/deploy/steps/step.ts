@@ -45,6 +45,8 @@ export interface Erase {
   readonly firstRun: string;
   /** Whether a node that runs, or starts at boot, stays. Its new address may lead to the same machine. */
   readonly sparesLiveNode: boolean;
+  /** Whether the history of leases stays on the host, because the cluster has no copy of it. */
+  readonly sparesHistory: boolean;
 }
 
 /** Copies the data of a stopped node into the folder `copy` on another host, and retires the original. */

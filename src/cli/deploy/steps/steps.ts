@@ -8,7 +8,7 @@ import { ADMIN, type Deployment, isLocal, isOperator } from '../deployment.js';
 import type { Plan } from '../plan.js';
 import type { Request } from '../request.js';
 import type { Run } from '../run.js';
-import { isRebuild, type Rebuild } from '../task.js';
+import { isRebuild, type Rebuild, startsWithoutHistory } from '../task.js';
 import { clientSteps, removalSteps } from './clients.js';
 import { nodeSteps } from './nodes.js';
 import { processHosts } from './processes.js';
@@ -49,10 +49,10 @@ function eraseOldHosts(changes: Changes, { oldHosts, task }: Plan): Step[] {
   if (oldHosts.toErase.length === 0) return [];
   const [firstRun] = runsIn(changes.read(RUNS_FILE) ?? '');
   assert(firstRun !== undefined, 'a run is listed before its steps');
-  const sparesLiveNode = task?.type !== 'destroy';
+  const spared = { sparesLiveNode: task?.type !== 'destroy', sparesHistory: startsWithoutHistory(task) };
   return step(
     'Erase the keys and the data from the old hosts',
-    oldHosts.toErase.map(({ name, host }) => ({ type: 'erase', target: { name, host }, firstRun, sparesLiveNode })),
+    oldHosts.toErase.map(({ name, host }) => ({ type: 'erase', target: { name, host }, firstRun, ...spared })),
     'Skip a host that is down',
   );
 }
