@@ -26,7 +26,7 @@ describe('the leader-kill check', () => {
       // An Advance would make up for the missing base.
       {
         file: 'core/replica/revisions/advance.js',
-        text: 'unixMs * 1_000',
+        text: 'revisionAtTime(context.genesis, unixMs)',
         replacement: '0',
       },
     );
