@@ -28,5 +28,8 @@ it('a node responds as its description says', { tags: [FULL_TAG] }, async ({ ski
   const url = `http://${cluster.node().apiAddress}/openapi.json`;
   const run = (...words: string[]) => output([python, ...words, url], temporaryFolder());
   await run('-c', 'import sys, openapi_spec_validator as v; v.validate_url(sys.argv[1])');
-  expect(await run('-m', 'schemathesis.cli', 'run', ...FLAGS)).toMatch(/Tested: 17\b/);
+  const report = await run('-m', 'schemathesis.cli', 'run', ...FLAGS);
+  const operations = (await (await fetch(url)).text()).match(/"operationId"/g) ?? [];
+  // The flags exclude one operation.
+  expect(report).toMatch(new RegExp(`Tested: ${operations.length - 1}\\b`));
 });
