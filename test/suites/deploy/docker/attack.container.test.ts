@@ -192,22 +192,16 @@ describe('the same cluster', { tags: ['full'] }, () => {
     });
   });
 
-  it('rejects new leases below the disk floor, and replaces a leader that exits with 74 on a full disk', async () => {
+  it('replaces a leader that alone is below the free-disk limit, and one that exits with 74 on a full disk', async () => {
+    await lead(SMALL);
     await cluster.fillVolume(FLOOR_BYTES / 2);
     await cluster.untilStatus(SMALL, 'to raise the alarm', ({ alarms }) =>
       alarms.join().includes('less than the floor'),
     );
-    let asked = 0;
-    // On a busy machine another node may become the leader at any time, and that node has free space.
-    await until('DISK_FULL', async () => {
-      await lead(SMALL);
-      return acquire(`full/${asked++}`).then(
-        () => false,
-        (error: unknown) => JSON.stringify(error).includes('DISK_FULL'),
-      );
-    });
+    await load.untilGrantedAbove((await cluster.untilLeader(others(SMALL))).lastRevision);
     await cluster.freeVolume();
-    await untilHealthy();
+    await cluster.untilStatus(SMALL, 'to clear the alarm', ({ alarms }) => alarms.length === 0);
+    await lead(SMALL);
     await cluster.fillVolume(0);
     expect(await cluster.exitCode(SMALL)).toBe(74);
     expect(cluster.log(SMALL)).toMatch(/no space left/i);
