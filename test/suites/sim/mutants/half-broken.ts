@@ -25,7 +25,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
     replacement: '(getsNoEntries || (getsNoEntries && getsNoLargeMessages)) &&',
     rule: 'A leader whose large messages are late gives way, even while it commits small entries.',
     source: FITNESS_DOC,
-    code: 'GAP',
+    code: 'CHALLENGE',
   },
   {
     name: 'doubt-without-better-quorum',

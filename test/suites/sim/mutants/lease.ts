@@ -220,8 +220,13 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     text: `if (leadership.ready === undefined) leadership.waiting.push(request);
   else start(context, leadership, request);`,
     replacement: 'start(context, leadership, request);',
-    // The wait for the first Advance would still hold back the proposals.
+    // The waits for the access rules and for the first Advance would still hold back the calls.
     also: [
+      {
+        file: 'src/core/replica/leader/dispatch.ts',
+        text: 'if (!rulesAreSettled(leadership.access))',
+        replacement: 'if (leadership.ready !== undefined && !rulesAreSettled(leadership.access))',
+      },
       {
         file: 'src/core/replica/leader/propose.ts',
         text: 'if (grantsBlocked(leadership.revisions)) return {',

@@ -55,7 +55,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
       const [killingSeed] = verdict.seeds;
       if (options.record && killingSeed !== undefined) recordKillingSeed(each.name, killingSeed);
       print(`${verdicts.length}/${chosen.length} ${line(verdict)}`);
-      const isOutdated = killingSeed !== undefined && killingSeed !== recorded.get(each.name);
+      const isOutdated = killingSeed !== undefined && killingSeed !== recorded.get(each.name)?.[0];
       if (options.knownSeeds && !options.record && isOutdated)
         print(
           `outdated: the gate's seed misses a mutant. Run: npm run mutants -- --known-seeds --only ${each.name} --record`,

@@ -157,6 +157,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     replacement: '  if (force || unusable.size < voters.length) return undefined;',
     rule: 'Unless it is forced, a change is rejected if the leader would not hear a majority of the new voters.',
     source: 'docs/operations/by-hand.md',
+    code: 'VERDICT',
   },
   {
     name: 'address-of-the-outgoing-half-lost',

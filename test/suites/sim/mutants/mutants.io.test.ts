@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { profileOf } from '../profiles/draw.js';
 import type { RunResult } from '../result.js';
 import { compileErrors } from './compiles.js';
 import { killedBy, patchedFunctions, thrownIn } from './kill.js';
@@ -16,6 +17,11 @@ describe('the mutants', () => {
     const seeds = readKillingSeeds();
     const lacking = MUTANTS.filter(({ name }) => !seeds.has(name)).map(({ name }) => name);
     expect(lacking, 'run: npm run mutants -- --only NAME --record').toEqual([]);
+  });
+
+  it('have lost no killing seed to a new scenario', () => {
+    const taken = [...readKillingSeeds()].filter(([, [seed, profile]]) => profileOf(seed).name !== profile);
+    expect(taken, 'run: npm run mutants -- --known-seeds --only NAME --record').toEqual([]);
   });
 
   it("cover each area, not counting those that only a feature's own checker kills", () => {

@@ -65,6 +65,22 @@ export const ACCESS_SCENARIOS: readonly Scenario[] = [
     },
   },
   {
+    // The only heartbeats that the member finds after its pause are from before the revocation.
+    name: 'woken by an old confirmation',
+    overrides,
+    async run(stage, leader) {
+      const checker = await startChecking(stage);
+      const away = stage.other(leader);
+      away.pause();
+      await stage.wait(400);
+      stage.partition(stage.others(away), [away]);
+      await revoke(stage, checker, stage.others(away));
+      await stage.wait(LONG_MS);
+      away.resume();
+      await stage.wait(TTL_MS);
+    },
+  },
+  {
     name: 'old access files gain a majority',
     overrides: () => ({ ...overrides(), ...sameMachines(4), nodes: 3, spares: 1, deaf: 'nobody' }),
     async run(stage, leader) {

@@ -63,6 +63,19 @@ export const EXPIRY_SCENARIOS: readonly Scenario[] = [
     },
   },
   {
+    // An Expire that an earlier leader decided knows nothing of later renewals, and must be ignored.
+    name: 'expiry from the term before',
+    async run(stage, first) {
+      const lease = await stage.acquire(first);
+      const second = await stage.transferLeadership(first);
+      await stage.orWaitForever(stage.call(second, { type: 'renew', leases: [lease] }));
+      const now = await stage.leader();
+      const renewed = await stage.orWaitForever(now.replica?.context.lease.leases.get(DOMAIN));
+      plantExpiry(now, [renewed], 'the term before');
+      await stage.call(now, stage.request());
+    },
+  },
+  {
     // A renewal must wait for the outcome of an Expire in flight. One uncommitted entry leaves the leader no room for a
     // Checkpoint, whose ClearCheckpoint would delay the response anyway and hide a bug.
     name: 'renewed while an expiry is open',

@@ -83,6 +83,7 @@ export const HALF_BROKEN_SCENARIOS: readonly Scenario[] = [
   },
   { name: 'only the deposed leader can lead', overrides, run: reelect },
   { name: 'a transfer beside a wrong MTU', overrides, run: transferToFitVoter },
+  { name: 'small entries hide a wrong MTU', overrides: withDefaultSnapshots, run: replaceBeforeLargeEntry },
   { name: 'all nodes: lossy links', overrides, run: surviveLossEverywhere },
   {
     name: 'all nodes: wrong MTU',
@@ -235,6 +236,19 @@ async function transferToFitVoter(stage: Stage, leader: SimMember): Promise<void
   stage.begin(stage.call(leader, { type: 'transferLeadership', to: undefined }));
   if ((await stage.leader(leader)) === unfit)
     stage.world.report({ code: 'CHALLENGE', text: 'the leadership went to a voter that gets no large messages' });
+  await recover(stage, load);
+}
+
+/**
+ * The leader still commits, because all entries are small. The first large one would stop all grants. Snapshots must be rare
+ * here, because a recent chunk excuses a late echo.
+ */
+async function replaceBeforeLargeEntry(stage: Stage, leader: SimMember): Promise<void> {
+  const load = await Load.start(stage, Infinity);
+  impairing(WRONG_MTU)(stage, leader);
+  await stage.wait(FAULT_MS);
+  if (stage.world.leader() === leader)
+    stage.world.report({ code: 'CHALLENGE', text: 'a leader that can send no large message has stayed' });
   await recover(stage, load);
 }
 

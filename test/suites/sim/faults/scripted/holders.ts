@@ -1,5 +1,6 @@
 import type { Call } from '../../../../../src/base/api.js';
 import { checkKept } from '../../checkers/kept.js';
+import { between } from '../../random.js';
 import { DOMAIN, type Scenario, TTL_MS } from './stage.js';
 
 /** Longer than the safety margins of client and leader together, but shorter than the client's attempt timeout. */
@@ -13,6 +14,20 @@ const REMEMBERED = 10;
 export const HOLDER_SCENARIOS: readonly Scenario[] = [
   lateResponseThenPartition('grant heard late, then nothing', 'acquire'),
   lateResponseThenPartition('renewal heard late, then nothing', 'renew'),
+  {
+    // The last renewal succeeds, but the holder has given the lease up by the time that it reads the response.
+    name: 'renewal heard after the deadline',
+    async run(stage, leader) {
+      const { holder, world } = stage;
+      await stage.orWaitForever(holder.hold(DOMAIN, TTL_MS));
+      for (const { node } of world.members) holder.ports.links.partition(node);
+      stage.begin(stage.acquire(leader));
+      await stage.wait(between(stage.random, 0.7, 0.9) * TTL_MS);
+      holder.ports.links.extraLatencyMs = LATE_MS / 2;
+      holder.ports.links.heal();
+      await stage.wait(TTL_MS);
+    },
+  },
   {
     name: 'holder on a slow link',
     overrides: ({ clients }) => ({
@@ -84,6 +99,19 @@ export const HOLDER_SCENARIOS: readonly Scenario[] = [
       const resume = stage.stall(stage.others(leader));
       await stage.send(leader, { type: 'release', lease }, waiter);
       resume();
+      await stage.wait(TTL_MS / 4);
+    },
+  },
+  {
+    // Only the second waiter has reached the new leader when the domain is freed. The first still has its grace period.
+    name: 'waiters meet a new leader',
+    overrides: ({ replica }) => ({ replica: { ...replica, waiterGraceMs: TTL_MS } }),
+    async run(stage, old) {
+      const lease = await stage.acquire(old);
+      const [first, second] = [stage.request({ waitMs: 2 * TTL_MS }), stage.request({ waitMs: 2 * TTL_MS })];
+      await stage.send(old, first, second);
+      const next = await stage.transferLeadership(old);
+      await stage.send(next, second, { type: 'release', lease });
       await stage.wait(TTL_MS / 4);
     },
   },

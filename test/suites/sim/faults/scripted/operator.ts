@@ -2,7 +2,7 @@ import type { Call } from '../../../../../src/base/api.js';
 import type { Revision } from '../../../../../src/base/revision.js';
 import { between, chance, pick } from '../../random.js';
 import { fenceFloor, recoverBackup, Restore, saveBackup } from '../restore.js';
-import { DOMAIN, type Scenario, type Stage, TTL_MS } from './stage.js';
+import { DOMAIN, QUEUE, type Scenario, type Stage, TTL_MS } from './stage.js';
 
 const HOUR_MS = 3_600_000;
 const YEARS_MS = 12 * 365 * 24 * HOUR_MS;
@@ -173,6 +173,21 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
       if (chance(random, 500)) first.kill(POWER_LOSS);
       resume();
       await stage.send(await stage.leader(), draw(), draw());
+    },
+  },
+  {
+    // The new quota must count the lease that exists, and the waiters keep their turns in a queue that is now too long.
+    name: 'limits lowered under a queue',
+    async run(stage, leader) {
+      const lease = await stage.acquire(leader);
+      await stage.send(leader, stage.request({ waitMs: TTL_MS }), stage.request({ waitMs: TTL_MS }));
+      const setQuota = { prefix: DOMAIN, leases: 1, waiters: 2 };
+      await stage.call(leader, { type: 'changeLimits', change: { setQuota } });
+      await stage.call(leader, stage.request({ domain: QUEUE }));
+      await stage.call(leader, { type: 'changeLimits', change: { removeQuota: DOMAIN } });
+      await stage.call(leader, { type: 'changeLimits', change: { queueLimit: 1 } });
+      await stage.call(leader, { type: 'release', lease });
+      await stage.settle();
     },
   },
 ];
