@@ -12,7 +12,7 @@ const UNITS = '/etc/systemd/system';
 
 export const STOP_BACKUPS = 'systemctl disable --now fencepost-backup.timer';
 export const PACK_DATA = `tar -cC ${DATA} .`;
-/** A later user with the node's number must not own the history. */
+/** Moves the history into a new folder. Root takes it over, because a later user may get the id of the node's user. */
 const KEEP_HISTORY = `{ [ ! -d ${DATA}/history ] || { chown -R root:root ${DATA}/history && mv ${DATA}/history "$(mktemp -d ${KEPT_HISTORY}-XXXXXX)/"; }; }`;
 
 /** `architecture` is a value of `process.arch`. */

@@ -28,9 +28,11 @@ export function recordedSeeds(): number[] {
  * Those are the most likely to kill the mutant if a change of behaviour has made the recorded seed miss it.
  */
 export function* likelySeeds(name: string, count: number): Iterable<number> {
-  const [recorded, profile = ''] = readKillingSeeds().get(name) ?? [];
-  if (recorded === undefined) return;
+  const found = readKillingSeeds().get(name);
+  if (found === undefined) return;
+  const [recorded, profile] = found;
   yield recorded;
+  // The scenario may have been renamed, and the search for its seeds would then never end.
   if (!PROFILE_NAMES.includes(profile)) return;
   for (const seed of seedsOf(profile, 1, count)) if (seed !== recorded) yield seed;
 }

@@ -13,6 +13,8 @@ const KILLED = { lose: 'unsynced', inFlight: 'lost' } as const;
 const ADOPTED_MS = 6_000;
 /** Longer than a node that is cut off may rely on its rules. */
 const LONG_MS = 6_000;
+/** Long enough for the leader to send a few heartbeats. */
+const HEARTBEATS_MS = 400;
 
 const overrides = () => ({ accessFiles: true, codecs: true, durationMs: 12 * TTL_MS, faultWeights: [] });
 
@@ -72,7 +74,7 @@ export const ACCESS_SCENARIOS: readonly Scenario[] = [
       const checker = await startChecking(stage);
       const away = stage.other(leader);
       away.pause();
-      await stage.wait(400);
+      await stage.wait(HEARTBEATS_MS);
       stage.partition(stage.others(away), [away]);
       await revoke(stage, checker, stage.others(away));
       await stage.wait(LONG_MS);
